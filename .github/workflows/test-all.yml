@@ -15,7 +15,7 @@ jobs:
         run: npm audit --omit=dev
   shard:
     runs-on: ubuntu-24.04
-    # All tests take about 11 h on two cores, so the average shard takes 80 min.
+    # All tests take an estimated 11 h on two cores, so the average shard takes 80 min.
     timeout-minutes: 240
     strategy:
       fail-fast: false
