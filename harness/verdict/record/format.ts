@@ -1,16 +1,16 @@
 import { z } from 'zod'
 
 /** The formats that were released. `migrate.ts` lets this version read each of them. */
-const FORMATS = [2, 3] as const
+const FORMATS = [2, 3, 4] as const
 
 /** The format that this version writes. */
-export const FORMAT = 3 satisfies Format
+export const FORMAT = 4 satisfies Format
 
 export const Format = z.literal(FORMATS, {
   error: ({ input }) =>
     input === undefined
       ? 'missing; vault-drill did not write this file'
-      : `${JSON.stringify(input)} is not supported; this version of vault-drill reads the formats ${FORMATS.join(' and ')}`,
+      : `${JSON.stringify(input)} is not supported; this version of vault-drill reads the formats ${FORMATS[0]} to ${FORMATS.at(-1)}`,
 })
 export type Format = z.infer<typeof Format>
 
