@@ -4,15 +4,24 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { checkRecord } from '../../tests/support/check-record.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
-import { writeSampleRun } from '../../tests/support/sample-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
+import { DRILL } from '../drill/kind.ts'
 import { renderPages } from '../evidence/sign.ts'
 import { collectCaveats, readRun } from '../report/read-run.ts'
-import { type Caveat, type CaveatCode, describeCaveat, findCaveats } from '../verdict/caveats.ts'
+import {
+  type Caveat,
+  type CaveatOrDoubt,
+  describeCaveat,
+  findCaveats,
+  isSetup,
+  listHeadlinePhrases,
+} from '../verdict/caveats.ts'
+import { judgeRecord } from '../verdict/judge/judge.ts'
 import { KINDS } from './kinds.ts'
 import { describeSummary } from './print-summary.ts'
 import { describeVerdict } from './print-verdict.ts'
 
+type CaveatCode = CaveatOrDoubt['code']
 type Example<Code extends CaveatCode> = readonly [data: Omit<Caveat<Code>, 'code'>, shows: string]
 
 const SETTING = { file: 'vault.hcl', setting: 'a', written: 'theirs', used: 'ours' }
@@ -25,6 +34,8 @@ const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   'judged-from-outside': [{ programs: ['./backup.sh'] }, './backup.sh'],
   substitution: [{ written: '<token>', executed: 'a|b' }, '<token> → a|b'],
   replacement: [{ ...SETTING, reason: 'seal' }, 'theirs → ours'],
+  'not-tested': [{ features: ['mutual TLS'] }, 'parts of your setup: mutual TLS'],
+  'manual-steps-skipped': [{ steps: 2 }, 'skipped 2 manual steps'],
   quick: [{}, 'a short wait for probes, so it is no evidence'],
   target: [{ text: 'the chart is built in' }, 'The chart is built in.'],
   'built-in-procedure': [{ name: 'backup', project: 'a.yaml' }, 'no procedure for backup'],
@@ -35,6 +46,8 @@ const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   'built-in-generate-root': [{}, 'allow generate-root without a token'],
   chart: [{ chart: 'vault-0.31.0' }, 'installed your Helm chart vault-0.31.0'],
   'postcondition-not-checked': [{ procedure: 'a', title: 'b', why: 'c' }, 'not check that b: c'],
+  'backup-checked-by-restore': [{ why: 'encrypted' }, 'has checked the backup: encrypted'],
+  'retention-not-checked': [{ why: 'no date' }, 'retention was not checked: no date'],
   'no-provisioning-time': [{}, 'does not include the provisioning'],
   'rpo-assumed': [{}, 'assumes the backup schedule'],
   'no-credit': [{}, 'could have repaired a fault without the procedure'],
@@ -92,32 +105,11 @@ const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   'version-at-start': [{}, 'version only at its start'],
 }
 
-const ROUTINE = ['policies-unused', 'chart', 'version-at-start']
-
 const all = Object.entries(EXAMPLES).map(([code, [data, shows]]) => {
-  return { code, caveat: { code, ...data } as Caveat, shows, isRoutine: ROUTINE.includes(code) }
+  return { code, caveat: { code, ...data } as CaveatOrDoubt, shows }
 })
-all.push({
-  code: 'replacement of a path',
-  caveat: { code: 'replacement', ...SETTING, used: '/data', reason: 'path' },
-  shows: 'theirs → /data',
-  isRoutine: true,
-})
-
-// These replacements remove behaviour on which a recovery may depend.
-for (const [reason, setting, written, untested] of [
-  [
-    'certificate',
-    'listener.tls_require_and_verify_client_cert',
-    'verify_client_cert = true',
-    'mutual TLS',
-  ],
-  ['address', 'storage.retry_join', 'retry_join { auto_join = "provider=aws" }', 'discovery'],
-  ['compose', 'services.shop.depends_on.database', 'depends_on.database'],
-] as const) {
-  const caveat = { code: 'replacement', file: 'a', setting, written, reason, untested } as const
-  all.push({ code: `replacement of ${setting}`, caveat, shows: written, isRoutine: false })
-}
+const MINOR = { code: 'replacement', ...SETTING, used: '/data', reason: 'path' } as const
+const caveats = [...all.map(({ caveat }) => caveat), MINOR]
 
 const out = mkdtempSync(join(tmpdir(), 'caveats-'))
 afterAll(() => rmSync(out, { recursive: true }))
@@ -126,7 +118,6 @@ afterAll(() => rmSync(out, { recursive: true }))
 async function renderOutputs(names: readonly string[]): Promise<Record<string, string>> {
   const records = names.map((name) => checkRecord(name))
   const run = await readRun(writeRun(out, records), KINDS)
-  const caveats = all.map(({ caveat }) => caveat)
   const scenarios = run.scenarios.map((each) => ({
     ...each,
     verdict: { ...each.verdict, caveats },
@@ -136,6 +127,7 @@ async function renderOutputs(names: readonly string[]): Promise<Record<string, s
   const ofVerdict = scenarios.flatMap(({ verdict }) => describeVerdict('a', verdict)).join('\n')
   return {
     terminal,
+    brief: describeSummary({ ...run, scenarios }).join('\n'),
     'terminal of a verdict': ofVerdict,
     ...(await renderPages({ ...run, scenarios })),
   }
@@ -152,12 +144,19 @@ const removeFolded = (text: string): string =>
 
 // With several scenarios, the HTML report closes those that passed.
 describe.each([['a'], ['a', 'b', 'c', 'd']])('in run %#', async (...names) => {
-  const outputs = await renderOutputs(names)
+  const { brief = '', ...outputs } = await renderOutputs(names)
 
-  test.each(all.filter(({ code, isRoutine }) => !isRoutine && !code.startsWith('replacement')))(
-    'the terminal shows $code once',
-    ({ shows }) => expect(outputs.terminal?.split(shows)).toHaveLength(2),
-  )
+  test.each(all)('--verbose shows $code once', ({ shows }) => {
+    const sections = outputs.terminal?.slice(0, outputs.terminal.lastIndexOf('\n'))
+    expect(sections?.split(shows)).toHaveLength(2)
+  })
+
+  test('without --verbose, the terminal has the phrases in its last line, and no setup', () => {
+    const result = brief.split('\n').at(-1)
+    const phrases = listHeadlinePhrases(names.flatMap(() => caveats))
+    expect(phrases.filter((phrase) => !result?.includes(phrase))).toEqual([])
+    expect(all.filter(({ caveat, shows }) => isSetup(caveat) && brief.includes(shows))).toEqual([])
+  })
 
   describe.each(['terminal', 'terminal of a verdict', 'report.html', 'report.md', 'junit.xml'])(
     '%s',
@@ -165,15 +164,28 @@ describe.each([['a'], ['a', 'b', 'c', 'd']])('in run %#', async (...names) => {
       const output = outputs[format] ?? ''
       const [whole, visible] = [removeEscapes(output), removeEscapes(removeFolded(output))]
 
-      test.each(all.filter(({ isRoutine }) => !isRoutine))('always shows $code', ({ shows }) => {
-        expect(visible.includes(shows)).toBe(true)
+      test.each(all)('shows $code in the section of its kind', ({ caveat, shows }) => {
+        const before = visible.slice(0, visible.lastIndexOf(shows))
+        const title = before.match(/Caveats|What was tested/g)?.at(-1)
+        expect(visible).toContain(shows)
+        expect(title).toBe(isSetup(caveat) ? 'What was tested' : 'Caveats')
+      })
+
+      test('has each phrase before its sections', () => {
+        const [first = ''] = visible.split('What was tested', 1)
+        const beside = format === 'terminal' ? visible.split('\n').at(-1) : first
+        expect(
+          listHeadlinePhrases(caveats).filter(
+            (each) => !beside?.includes(each.replace(/^\d+ manual/, 'manual').slice(1)),
+          ),
+        ).toEqual([])
       })
 
       // JUnit cannot fold text, and the terminal refers to the report.
-      test.each(all.filter(({ isRoutine }) => isRoutine))('counts $code', ({ shows }) => {
-        expect(visible.includes('4 routine caveats')).toBe(true)
-        expect(visible.includes(shows)).toBe(format === 'junit.xml')
-        expect(whole.includes(shows)).toBe(!format.startsWith('terminal'))
+      test('only counts a minor override', () => {
+        expect(visible).toContain('1 minor override')
+        expect(visible.includes('theirs → /data')).toBe(format === 'junit.xml')
+        expect(whole.includes('theirs → /data')).toBe(!format.startsWith('terminal'))
       })
     },
   )
@@ -186,20 +198,19 @@ test('the reason for a result is not counted as a caveat that the reader cannot 
   expect(report).not.toMatch(/caveat/i)
 })
 
-test('a failed drill names its caveats in one line, and its doubts beside its reason', async () => {
+test('a failed drill has its caveats in the line of its result, and its doubts beside its reason', async () => {
   const run = await readRun(writeRun(out, [readKeptRun('script-stopped')]), KINDS)
   const lines = describeSummary(run)
-  expect(lines.filter((line) => /caveat|^ {2}- /i.test(line))).toEqual([
-    expect.stringMatching(/^Caveats \(see --verbose\): .*backup taken with the root token/),
-  ])
+  expect(lines).toContainEqual(expect.stringMatching(/FAILED.*; backup taken with the root token/))
   const doubts = findCaveats(collectCaveats(run.scenarios), 'doubt')
   expect(doubts).not.toEqual([])
   for (const each of doubts) expect(lines.join('\n')).toContain(`? ${describeCaveat(each)}`)
 })
 
-test('a passed drill names its caveats in one line', async () => {
-  const lines = describeSummary(await writeSampleRun(out))
-  expect(lines.filter((line) => /caveat|^ {2}- /i.test(line))).toEqual([
-    'Caveats (see --verbose): built-in configuration; backup schedule assumed; little data',
-  ])
-})
+test.each(['full-restore', 'encrypted-restore', 'openbao-restore-overhead', 'bad-day'])(
+  'the correct restore %s has at most one caveat beside its result',
+  (name) =>
+    expect(
+      listHeadlinePhrases(judgeRecord(DRILL, readKeptRun(name)).caveats).length,
+    ).toBeLessThanOrEqual(1),
+)

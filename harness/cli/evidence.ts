@@ -14,7 +14,7 @@ import { count } from '../lib/count.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { buildOverview, formatRunDate } from '../report/overview.ts'
 import { collectCaveats, type Run } from '../report/read-run.ts'
-import { describeCaveat, findCaveats } from '../verdict/caveats.ts'
+import { dedupeCaveats, describeCaveat, findCaveats } from '../verdict/caveats.ts'
 import {
   describePerson,
   hashChecksumFile,
@@ -132,7 +132,7 @@ function printJudgement(revisions: readonly Revision[], rows: readonly string[] 
 
 /** Names each check that the format of a record is too old for. */
 function printSkippedChecks(runs: readonly Run[]): void {
-  const caveats = collectCaveats(runs.flatMap(({ scenarios }) => scenarios))
+  const caveats = dedupeCaveats(collectCaveats(runs.flatMap(({ scenarios }) => scenarios)))
   print(...findCaveats(caveats, 'older-format').map((each) => `· ${describeCaveat(each)}`))
 }
 

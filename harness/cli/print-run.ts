@@ -14,7 +14,7 @@ import { describePass } from '../report/passes.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { renderTerminal } from '../report/section.ts'
 import { listIgnoredEntries, listNameWarnings } from '../runbook/user-runbook.ts'
-import { describeCaveat } from '../verdict/caveats.ts'
+import { describeCaveat, isSetup, listHeadlinePhrases } from '../verdict/caveats.ts'
 import type { Event, EventOf } from '../verdict/record/record.ts'
 import { getScenarioResult } from '../verdict/record/run-file.ts'
 import type { StoredVerdict, Verdict } from '../verdict/record/verdict.ts'
@@ -101,7 +101,11 @@ function describeResult({ label, plan }: Job, verdict: Verdict, first?: StoredVe
   const why = verdict.result === 'passed' ? describePass(verdict, first) : joinReason(verdict)
   const result = getScenarioResult(verdict, first)
   const parts = result === 'passed' ? [numbers.join(', '), why] : [why]
-  return `${formatResultWord(result)} ${chalk.bold(label)}  ${parts.filter(Boolean).join('. ')}`.trimEnd()
+  const text = parts.filter(Boolean).join('. ')
+  const gaps = verdict.result === 'passed' ? listHeadlinePhrases(verdict.caveats) : []
+  const summary =
+    gaps.length === 0 ? text : [text.replace(/\.$/, ''), ...gaps].filter(Boolean).join('; ')
+  return `${formatResultWord(result)} ${chalk.bold(label)}  ${summary}`.trimEnd()
 }
 
 const describeRepetition = ({ label }: Job, verdict: Verdict): string =>
@@ -113,10 +117,13 @@ function announceStep({ plan: { steps } }: Job, { kind, step }: EventOf<'period'
   return chalk.bold(`step ${step} of ${steps.length}: ${steps[step - 1]?.title}`)
 }
 
-/** Prints the caveats about the user's files, once for all scenarios. */
+/** Prints what a run would not test of the user's files, once for all scenarios. */
 export function printInputCaveats(jobs: readonly Job[]): void {
-  const caveats = new Set(jobs.flatMap(({ plan }) => listInputCaveats(plan)).map(describeCaveat))
-  if (caveats.size > 0) printText('Caveats:', ...[...caveats].map((text) => `  - ${text}`))
+  const all = jobs.flatMap(({ plan }) => listInputCaveats(plan))
+  const groups = Map.groupBy(all, (caveat) => (isSetup(caveat) ? 'Setup:' : 'Caveats:'))
+  for (const [title, caveats] of groups) {
+    printText(title, ...new Set(caveats.map((caveat) => `  - ${describeCaveat(caveat)}`)))
+  }
 }
 
 /** Prints the warnings about the order of steps, the names of procedures, and foreseeable results. */

@@ -1,4 +1,4 @@
-/** What a run of drills leaves in the terminal: its numbers, its caveats, each failure, and the result. */
+/** What a run of drills leaves in the terminal: its numbers, each failure, and the result with its caveats. */
 
 import { stripVTControlCharacters } from 'node:util'
 import chalk from 'chalk'
@@ -9,8 +9,8 @@ import { formatMs } from '../lib/time.ts'
 import {
   listBriefObjectives,
   listFurtherProblems,
-  listObjectiveSections,
   listRunCaveatSections,
+  listVerdictSections,
 } from '../report/content.ts'
 import { isCause } from '../report/failure.ts'
 import { type Figure, hasMeasures, listFootnotes, MEASURES, markValue } from '../report/figures.ts'
@@ -24,19 +24,13 @@ import {
 import { explainPass } from '../report/passes.ts'
 import { collectCaveats, listMissingScenarios, type Run } from '../report/read-run.ts'
 import { renderTerminal } from '../report/section.ts'
-import {
-  countSubstitutions,
-  findCaveats,
-  listUntested,
-  QUICK_RUN,
-  summarizeCaveats,
-} from '../verdict/caveats.ts'
+import { listHeadlinePhrases } from '../verdict/caveats.ts'
 import { COLORS, formatReason, formatResultWord } from './print-verdict.ts'
 
 type Options = {
   /** The width of the terminal. A table that would be wider has no limits in its cells. */
   readonly columns?: number | undefined
-  /** Shows each caveat as a sentence, and every check of a run with one scenario. */
+  /** Shows each caveat as a sentence, what was tested, and every check of a run with one scenario. */
   readonly isVerbose?: boolean | undefined
 }
 
@@ -44,17 +38,15 @@ type Options = {
 export function describeSummary(run: Run, { columns, isVerbose }: Options = {}): readonly string[] {
   const { rows, failures, qualified } = buildOverview(run)
   const only = run.file.asked.length === 1 ? rows[0] : undefined
-  const caveats = isVerbose
-    ? renderTerminal(listRunCaveatSections(run.scenarios))
-    : summarizeCaveats(collectCaveats(run.scenarios))
   const skipped = listSkipped(run)
   if (only !== undefined) {
     const { verdict } = only.scenario
     const numbers = isVerbose
-      ? renderTerminal(listObjectiveSections(verdict))
+      ? renderTerminal(listVerdictSections(verdict))
       : listBriefObjectives(verdict)
-    return joinBlocks([numbers, [...caveats, ...skipped], describeOnlyResult(only, run)])
+    return joinBlocks([numbers, skipped, describeOnlyResult(only, run)])
   }
+  const caveats = isVerbose ? renderTerminal(listRunCaveatSections(run.scenarios)) : []
   return joinBlocks([
     tabulate(rows, columns),
     [...caveats, ...skipped],
@@ -107,16 +99,11 @@ function describeConditions({ file }: Run): string {
   return `${time}${releases && ` (${releases})`}`
 }
 
-/** Returns a text such as `; 2 substitutions; not tested: mutual TLS`, which qualifies a result. */
-function describeGaps({ file, scenarios }: Run): string {
-  const caveats = collectCaveats(scenarios)
-  const gaps = [
-    file.quick ? QUICK_RUN : '',
-    countSubstitutions(findCaveats(caveats, 'substitution')),
-    ...listUntested(caveats),
-  ]
-  return gaps.map((text) => text && `; ${text}`).join('')
-}
+/** Returns a text such as `; 2 manual steps skipped; not tested: mutual TLS`, which narrows a result. */
+const describeGaps = ({ scenarios }: Run): string =>
+  listHeadlinePhrases(collectCaveats(scenarios))
+    .map((phrase) => `; ${phrase}`)
+    .join('')
 
 function describeTotals(run: Run, failures: readonly Failure[]): readonly string[] {
   const { scenarios } = run.file

@@ -6,7 +6,7 @@ import { listVerdictSections } from '../report/content.ts'
 import { listFailureSections } from '../report/failure.ts'
 import { describePass } from '../report/passes.ts'
 import { renderTerminal, type Section } from '../report/section.ts'
-import { countSubstitutions, findCaveats, listHeadlinePhrases } from '../verdict/caveats.ts'
+import { listHeadlinePhrases } from '../verdict/caveats.ts'
 import { getScenarioResult, type ScenarioResult } from '../verdict/record/run-file.ts'
 import type { NotApplicable } from '../verdict/record/run-header.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
@@ -32,8 +32,7 @@ export function describeVerdict(
 ): readonly string[] {
   const { result, product, version, caveats } = verdict
   const server = version && ` (${products[product].title} ${version})`
-  const substitutions = countSubstitutions(findCaveats(caveats, 'substitution'))
-  const title = `${formatResultWord(getScenarioResult(verdict, undefined))} ${chalk.bold(name)}${server}${substitutions && ` with ${substitutions}`}`
+  const title = `${formatResultWord(getScenarioResult(verdict, undefined))} ${chalk.bold(name)}${server}`
   const body = [
     ...(result === 'passed'
       ? [describePass(verdict, undefined) ?? []].flat()

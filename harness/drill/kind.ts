@@ -3,7 +3,6 @@ import { z } from 'zod'
 import { formatMs } from '../lib/time.ts'
 import { flattenSettings } from '../project/user-config.ts'
 import { formatOffset } from '../report/moments.ts'
-import { collectManualSteps } from '../report/overview.ts'
 import type { RunKind, ScenarioRun } from '../report/run-kind.ts'
 import type { Section } from '../report/section.ts'
 import { findTimeOrigin, nameTimeOrigin } from '../verdict/judge/timeline.ts'
@@ -73,7 +72,8 @@ type Rules = { groups?: { rules?: Readonly<Record<string, string>>[] }[] }
 
 /** Lists the steps and latencies of a drill, and the changes that its restore has undone. */
 function listDrillSections(scenario: ScenarioRun<Plan>, events: readonly Event[]): Section[] {
-  const steps = collectManualSteps([scenario]).map((step) => {
+  const manual = scenario.verdict.timeline.steps.filter(({ outcome }) => outcome === 'manual')
+  const steps = manual.map((step) => {
     const { procedure, number, title, asked = '', by, manualMs } = step
     const assumed = manualMs === 0 ? '' : `; ${formatMs(manualMs)} assumed`
     const status = by === undefined ? `skipped${assumed}` : `done by ${describePerson(by)}`

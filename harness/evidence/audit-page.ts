@@ -12,7 +12,7 @@ import {
   renderPage,
   renderTable,
 } from '../report/template.ts'
-import { describeLimitation, isRoutine } from '../verdict/caveats.ts'
+import { describeLimitation, isMinorReplacement, isSetup } from '../verdict/caveats.ts'
 import { DEFAULT_SOURCE } from '../verdict/record/objectives.ts'
 import { describePerson, hashChecksumFile } from '../verdict/record/signature.ts'
 import { type Audit, summarizeAudit } from './audit.ts'
@@ -113,7 +113,7 @@ ${describeUnlisted(
   runs.filter((each) => !listed.includes(each)),
   hasSigners,
 )}
-${cited.length > 0 && html`<h2>What was tested and assumed</h2>${cited.map((each) => renderConditions(each, link, rows))}`}
+${cited.length > 0 && html`<h2>What was tested</h2>${cited.map((each) => renderConditions(each, link, rows))}`}
 <h2>Limitations</h2>${renderHtml(listLimitations(signed.map(({ run }) => run)))}
 <footer>This report was written by vault-drill at commit ${commit}${isChanged && ', with changes'}. ${describeSource(options)}</footer>`
   return renderPage(`Audit report, ${when}`, HEAD, body)
@@ -278,9 +278,13 @@ function renderConditions({ drill, scenario }: Sample, link: Link, rows: readonl
     if (!value.startsWith('sha256:')) return `${part}: ${value}`
     return /^(host|restart)/.test(part) || isGivenFile(part) ? [] : `${part}: the team's own`
   })
-  const limitations = caveats.filter(
-    (each) => !isRoutine(each) && !(hasGaps && each.code === 'rpo-assumed'),
-  )
+  const limitations = caveats
+    .filter(
+      (each) =>
+        !(each.code === 'replacement' && isMinorReplacement(each)) &&
+        !(hasGaps && each.code === 'rpo-assumed'),
+    )
+    .toSorted((a, b) => Number(isSetup(a)) - Number(isSetup(b)))
   const facts = [title, [...setup, ...(data ? [`data: ${data.text}`] : [])].join('; ')]
   return html`<div class="conditions"><h3>${name}, ${link(drill)}</h3>
 <p>${facts.filter(Boolean).map(toSentence).join(' ')}</p>

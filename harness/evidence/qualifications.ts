@@ -27,9 +27,11 @@ export function qualify(
     ...(share > 0.5 ? [`${Math.floor(100 * share)} % of this time is assumed`] : []),
     ...(isAutomatic ? [] : describeBuiltIn(scenario)),
   ]
+  // `describeBuiltIn` names the built-in procedures, also for a project without a runbook.
+  const caveats = verdict.caveats.filter(({ code }) => code !== 'built-in-procedure')
   const further = [
     ...rest,
-    ...listHeadlinePhrases(verdict.caveats).map((phrase) => `Caveat: ${phrase}`),
+    ...listHeadlinePhrases(caveats).map((phrase) => `Caveat: ${phrase}`),
     ...(isRto ? qualifyRto(scenario) : []),
     ...(pass ? [entry.result === 'passed' ? pass : `The run was ${entry.result}. ${pass}`] : []),
   ]

@@ -5,10 +5,11 @@ import { align } from '../lib/columns.ts'
 import { count } from '../lib/count.ts'
 import { joinReason, listSentences, toSentence } from '../lib/sentence.ts'
 import {
-  type Caveat,
+  type CaveatOrDoubt,
   describeCaveat,
   findCaveats,
-  isRoutine,
+  isMinorReplacement,
+  isSetup,
   listHeadlinePhrases,
   tabulateReplacement,
 } from '../verdict/caveats.ts'
@@ -38,15 +39,14 @@ export async function readSections(scenario: ScenarioRun): Promise<readonly Sect
   return [{ paragraphs: attempts }, ...listVerdictSections(verdict), ...specific]
 }
 
-/** Lists the objectives, conditions and caveats of a verdict. */
+/** Lists the objectives and caveats of a verdict, and what was tested. */
 export const listVerdictSections = (verdict: Verdict): readonly Section[] => [
   ...listObjectiveSections(verdict),
-  ...listCaveatSections(listFurtherCaveats(verdict)),
+  ...listCaveatSections(listFurtherCaveats(verdict), { conditions: listConditions(verdict) }),
 ]
 
-/** Lists all objectives and checks of a verdict, and the conditions under which they were measured. */
+/** Lists all objectives and checks of a verdict. */
 export function listObjectiveSections(verdict: Verdict): readonly Section[] {
-  const { data, programs = [], k6Version, clusterUsedBy, procedures, caveats } = verdict
   const { main, checks, consequences, informational } = groupObjectives(verdict)
   const tabulate = (some: readonly ObjectiveResult[]) => ({
     style: 'objectives',
@@ -54,13 +54,6 @@ export function listObjectiveSections(verdict: Verdict): readonly Section[] {
     rows: some.map((objective) => tabulateObjective(objective, verdict)),
     lines: alignObjectives(some, verdict),
   })
-  const conditions = [
-    data && `Data: ${data.text}`,
-    k6Version && `Load generator: k6 ${k6Version}`,
-    ...programs.map(({ name, version, source }) => `Source of ${name} ${version}: ${source}`),
-    clusterUsedBy && `The cluster had served these scenarios before: ${clusterUsedBy.join(', ')}`,
-    procedures !== undefined && `Procedures: ${procedures || 'none'}`,
-  ]
   return [
     tabulate(main),
     { ...tabulate(checks), title: countPassedChecks(checks), isFolded: true },
@@ -74,10 +67,9 @@ export function listObjectiveSections(verdict: Verdict): readonly Section[] {
       ...tabulate(informational),
       title: `${count(informational.length, 'informational objective')}, not enforced`,
       // Expand this section if the headline mentions skipped checks, because it has the details.
-      isFolded: listHeadlinePhrases(caveats).length === 0,
+      isFolded: listHeadlinePhrases(verdict.caveats).length === 0,
       style: 'objectives informational',
     },
-    { style: 'conditions', paragraphs: conditions.filter((line) => typeof line === 'string') },
   ]
 }
 
@@ -137,48 +129,73 @@ export function listRunCaveatSections(scenarios: readonly ScenarioRun[]): readon
     listFurtherCaveats(verdict).map((caveat) => ({ caveat, name: entry.name })),
   )
   const byText = Map.groupBy(all, ({ caveat }) => describeCaveat(caveat))
-  const nameScenarios = (caveat: Caveat) => {
+  const nameScenarios = (caveat: CaveatOrDoubt) => {
     const same = byText.get(describeCaveat(caveat)) ?? []
     if (same.length >= scenarios.length) return ''
     const names = [...new Set(same.map(({ name }) => name))]
     return `in ${names.length > 2 ? count(names.length, 'scenario') : names.join(' and ')}: `
   }
   const distinct = [...byText.values()].flatMap(([first]) => first?.caveat ?? [])
-  return listCaveatSections(distinct, nameScenarios)
+  return listCaveatSections(distinct, { nameScenarios })
 }
 
 /** Lists the caveats, except one that is already shown as the reason for the result. */
-export const listFurtherCaveats = (verdict: Verdict): readonly Caveat[] =>
+export const listFurtherCaveats = (verdict: Verdict): readonly CaveatOrDoubt[] =>
   verdict.caveats.filter((each) => toSentence(describeCaveat(each)) !== joinReason(verdict))
 
-/** Lists the caveats that can change the meaning of a verdict, and folds the routine ones. */
+/** Lists the conditions under which the objectives of a verdict were measured. */
+function listConditions(verdict: Verdict): readonly string[] {
+  const { data, programs = [], k6Version, clusterUsedBy, procedures } = verdict
+  const conditions = [
+    data && `Data: ${data.text}`,
+    k6Version && `Load generator: k6 ${k6Version}`,
+    ...programs.map(({ name, version, source }) => `Source of ${name} ${version}: ${source}`),
+    clusterUsedBy && `The cluster had served these scenarios before: ${clusterUsedBy.join(', ')}`,
+    procedures !== undefined && `Procedures: ${procedures || 'none'}`,
+  ]
+  return conditions.filter((line) => typeof line === 'string')
+}
+
+type CaveatOptions = {
+  readonly conditions?: readonly string[]
+  /** Returns the words that precede a caveat. */
+  readonly nameScenarios?: (caveat: CaveatOrDoubt) => string
+}
+
+/** Lists the doubts and the caveats that narrow a result, and then what was tested. */
 export function listCaveatSections(
-  caveats: readonly Caveat[],
-  nameScenarios = (_: Caveat) => '',
+  caveats: readonly CaveatOrDoubt[],
+  { conditions = [], nameScenarios = () => '' }: CaveatOptions = {},
 ): readonly Section[] {
-  const routine = caveats.filter(isRoutine)
-  const important = caveats.filter((caveat) => !isRoutine(caveat))
-  const listItems = (some: readonly Caveat[]) =>
-    some
-      .filter(({ code }) => code !== 'substitution' && code !== 'replacement')
-      .map((caveat) => toSentence(`${nameScenarios(caveat)}${describeCaveat(caveat)}`))
-  const tabulateReplacements = (some: readonly Caveat[]) => ({
-    style: 'replacements',
-    columns: ['Setting', 'Your file → sandbox', 'Reason'],
-    rows: findCaveats(some, 'replacement').map(tabulateReplacement),
-  })
-  const substitutions = findCaveats(caveats, 'substitution').map(
-    (each) => `${nameScenarios(each)}${describeCaveat(each)}`,
+  const describe = (caveat: CaveatOrDoubt) => `${nameScenarios(caveat)}${describeCaveat(caveat)}`
+  const { setup = [], others = [] } = Object.groupBy(
+    caveats.filter(({ code }) => code !== 'substitution' && code !== 'replacement'),
+    (caveat) => (isSetup(caveat) ? 'setup' : 'others'),
   )
+  const { minor = [], notable = [] } = Object.groupBy(
+    findCaveats(caveats, 'replacement'),
+    (each) => (isMinorReplacement(each) ? 'minor' : 'notable'),
+  )
+  const columns = ['Overridden setting', 'Your file → sandbox', 'Reason']
   return [
-    { title: 'Caveats', style: 'caveats', items: listItems(important) },
-    { title: 'Substitutions', style: 'substitutions', items: substitutions },
-    { title: 'Settings that the sandbox overrides', ...tabulateReplacements(important) },
+    { title: 'Caveats', style: 'caveats', items: others.map(describe).map(toSentence) },
     {
-      title: count(routine.length, 'routine caveat'),
+      title: 'What was tested',
+      style: 'tested replacements',
+      paragraphs: conditions,
+      items: [
+        ...setup.map(describe).map(toSentence),
+        ...findCaveats(caveats, 'substitution').map((each) => `Substitution: ${describe(each)}`),
+      ],
+      columns,
+      rows: notable.map(tabulateReplacement),
+    },
+    {
+      title: count(minor.length, 'minor override'),
       isFolded: true,
-      items: listItems(routine),
-      ...tabulateReplacements(routine),
+      style: 'replacements',
+      columns,
+      rows: minor.map(tabulateReplacement),
     },
   ]
 }

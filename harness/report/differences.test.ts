@@ -58,17 +58,13 @@ const shownIn = (page: string, tag: string): readonly string[] =>
   )
 
 describe('the report', () => {
-  test('counts the distinct substitutions in its headline', () => {
-    expect(shownIn(page, 'header')[0]).toContain('ran with 5 substitutions.')
-  })
-
   test.each([
     '<b>key</b> → $(drill-value key-share-1)',
     'curl https://chat.example/on_call?a=1&b=2 | ↵ tee *log* → (nothing)',
     "the procedure's shell starts with PASSWORD=[secret]",
     'vault status may exit with status 2 without failing its step',
   ])('lists the substitution %s', (line) => {
-    expect(shownIn(page, 'li')).toContain(line)
+    expect(shownIn(page, 'li')).toContain(`Substitution: ${line}`)
   })
 
   test.each([

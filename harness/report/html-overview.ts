@@ -1,6 +1,7 @@
 /** The parts of the HTML report that show results at a glance: tiles, and one line for each scenario. */
 
 import { formatDate, formatMs } from '../lib/time.ts'
+import { listHeadlinePhrases } from '../verdict/caveats.ts'
 import {
   type Figure,
   hasMeasures,
@@ -63,11 +64,13 @@ export function renderOverview(rows: readonly OverviewRow[]): Html {
   const hasSeveralServers = new Set(rows.map(({ scenario }) => scenario.verdict.product)).size > 1
   const renderRow = (row: OverviewRow) => {
     const { scenario, result, name, server, because, figures, news, tookMs } = row
-    const [{ folder }, { title }] = [scenario.entry, scenario.verdict]
+    const [{ folder }, { title, caveats }] = [scenario.entry, scenario.verdict]
+    const gaps = listHeadlinePhrases(caveats).join('; ')
     return html`<tr data-folder="${folder}" data-result="${result}" data-words="${name} ${title} ${server} ${because}">
   <td><span class="result ${result}" role="img" aria-label="${resultNames[result]}">${RESULT_MARKS[result]}</span>
     <a href="#${folder}" title="${title}">${name}</a> ${hasSeveralServers && html`<small>${server}</small>`}
-    ${figures.other && hasMeasures(figures) && html`<br>${renderOther(figures.other)}`}</td>
+    ${figures.other && hasMeasures(figures) && html`<br>${renderOther(figures.other)}`}
+    ${gaps && html`<br><small>${gaps}</small>`}</td>
   ${renderFigureCells(figures)}
   <td class="duration">${formatMs(tookMs)}</td>
   ${hasTrends && html`<td>${renderTrend(news)}${news.text && html`<small>${news.text}</small>`}</td>`}

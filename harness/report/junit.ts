@@ -56,6 +56,7 @@ async function readTestCases(run: Run): Promise<readonly TestCase[]> {
   })
   for (const { name, result, because, failure, tookMs, scenario } of buildOverview(run).rows) {
     const { product, version } = scenario.verdict
+    // A plain pass has no message, so its output begins with that text.
     cases.push({
       // A CI system keeps the history of a test case by its name.
       name: run.file.quick ? `${name} (${QUICK_RUN})` : name,
@@ -64,7 +65,11 @@ async function readTestCases(run: Run): Promise<readonly TestCase[]> {
       element: ELEMENTS[result],
       message: because,
       type: result,
-      output: renderPlainText([...failure, ...(await readSections(scenario))]),
+      output: renderPlainText([
+        { paragraphs: result === 'passed' ? [because] : [] },
+        ...failure,
+        ...(await readSections(scenario)),
+      ]),
     })
   }
   for (const name of listMissingScenarios(run)) {

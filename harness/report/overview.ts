@@ -1,17 +1,11 @@
 import { products } from '../cluster/vault/products.ts'
 import { count } from '../lib/count.ts'
 import { quoteIfNeeded } from '../lib/quoted.ts'
-import { joinReason, listSentences } from '../lib/sentence.ts'
+import { joinReason, listSentences, toSentence } from '../lib/sentence.ts'
 import { formatDate, formatMs } from '../lib/time.ts'
-import {
-  countSubstitutions,
-  findCaveats,
-  isRoutine,
-  listHeadlinePhrases,
-  QUICK_RUN,
-} from '../verdict/caveats.ts'
+import { listHeadlinePhrases, QUICK_RUN } from '../verdict/caveats.ts'
 import { isPass, type RunFile, type ScenarioResult } from '../verdict/record/run-file.ts'
-import { listFurtherCaveats, listUnmetObjectives } from './content.ts'
+import { listUnmetObjectives } from './content.ts'
 import { listFailureSections } from './failure.ts'
 import { findMainFigures, type MainFigures } from './figures.ts'
 import { compareWithEarlier, type News } from './news.ts'
@@ -120,25 +114,20 @@ function buildHeadline({ file, problems, scenarios }: Run, rows: readonly Overvi
   const missing = all - rows.length
   const [worst] = rows.map(({ result }) => (isPass(result) ? 'passed' : result))
   const results = Map.groupBy(rows, (row) => row.result)
-  const steps = collectManualSteps(scenarios)
-  const skipped = steps.filter(({ by }) => by === undefined).length
   const { leftOut = [], notApplicable = [] } = file
   const others = notApplicable.flatMap(({ scenarios }) => scenarios).length
-  const caveats = collectCaveats(scenarios)
   const omissions = [
     ...(['flaky', 'noisy'] as const).flatMap((name) =>
       results.has(name) ? `${results.get(name)?.length} ${name}` : [],
     ),
     ...(leftOut.length > 0 ? [`${count(leftOut.length, 'scenario')} not run`] : []),
-    ...(skipped > 0 ? [`${count(skipped, 'manual step')} skipped`] : []),
-    ...listHeadlinePhrases(caveats),
+    ...listHeadlinePhrases(collectCaveats(scenarios)),
   ].join('; ')
   const again = rows.filter((row) => row.result !== 'flaky' && row.scenario.earlier[0]).length
   const result = worst === undefined || (worst === 'passed' && missing > 0) ? 'unfinished' : worst
   const each = [...results].map(
     ([name, { length }]) => `${length} ${resultNames[name].toLowerCase()}`,
   )
-  const substitutions = findCaveats(caveats, 'substitution')
   const counts = [
     all > 1 && rows.length > 0 && `${all} scenarios: ${each.join(', ')}.`,
     missing > 0 && worst !== 'passed' && `There is no result for ${missing}.`,
@@ -146,9 +135,6 @@ function buildHeadline({ file, problems, scenarios }: Run, rows: readonly Overvi
       `${count(again, 'scenario')} ran again, because the first attempt was stopped or the host was busy.`,
     leftOut.length > 0 && `The host could not run ${leftOut.join(', ')}.`,
     others > 0 && `Not applicable, and so not tested: ${count(others, 'scenario')}.`,
-    skipped > 0 &&
-      `Manual steps skipped: ${skipped} of ${steps.length}; --attended prompts for them.`,
-    substitutions.length > 0 && `The procedures ran with ${countSubstitutions(substitutions)}.`,
   ]
   const qualifier = result === 'passed' ? omissions : file.quick && QUICK_RUN
   const headline: Headline = {
@@ -190,12 +176,6 @@ function summarizeRows(rows: readonly OverviewRow[], all: number): readonly stri
   return [`New since ${since}: ${fresh.slice(0, 3).join(', ')}${more}.`, ...why]
 }
 
-/** Lists the manual steps, such as approving a restore. `by` is unset if a step was skipped. */
-export const collectManualSteps = (scenarios: readonly ScenarioRun[]) =>
-  scenarios
-    .flatMap(({ verdict }) => verdict.timeline.steps)
-    .filter(({ outcome }) => outcome === 'manual')
-
 function describeRunContext({ file }: Run): string {
   const { suite, asked, started, ended } = file
   const [only] = asked
@@ -222,10 +202,14 @@ function buildOverviewRow(scenario: ScenarioRun, { file: { inputs }, before }: R
   // A passed drill shows its title, because its summary would repeat the row's figures.
   const summary = result === 'passed' && !kind.describeSubject ? verdict.title : joinReason(verdict)
   const because = describePass(verdict, scenario.first) ?? summary
-  const caveats = listFurtherCaveats(verdict).filter((caveat) => !isRoutine(caveat)).length
+  // The summary of a plain pass already ends with the caveats.
+  const caveats =
+    result === 'passed' && because === joinReason(verdict)
+      ? ''
+      : listHeadlinePhrases(verdict.caveats).join('; ')
   const more = [
     verdict.procedures ? `Procedures: ${verdict.procedures}.` : undefined,
-    caveats > 0 ? `With ${count(caveats, 'caveat')}.` : undefined,
+    caveats ? toSentence(caveats) : undefined,
   ].filter((text) => text !== undefined)
   const command = formatCommand(kind.listArguments(scenario, inputs))
   const replay = kind.listReplay?.(scenario, inputs).map(formatCommand).join('\n')

@@ -41,7 +41,7 @@ function filterScenarios() {
 
 document.querySelector('.to-caveats')?.addEventListener('click', () => {
   const ofRun = document.getElementById('limitations')
-  const target = ofRun ?? document.querySelector('.caveats, .substitutions, .replacements')
+  const target = ofRun ?? document.querySelector('.caveats, .tested, .replacements')
   target.scrollIntoView()
 })
 

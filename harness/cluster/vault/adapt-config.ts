@@ -110,8 +110,7 @@ export function adaptConfig(
   const settings = config.settings.flatMap((each) => adapt(each))
   for (const [reason, added] of listAdditions(context)) {
     settings.push(added)
-    const untested = reason === 'mlock' && { untested: 'mlock' }
-    replacements.push({ file, setting: added.name, used: show([added]), reason, ...untested })
+    replacements.push({ file, setting: added.name, used: show([added]), reason })
   }
   if (listJoins(config).some(needsSystemCa)) replacements.push({ file, ...TRUSTED_CA })
   const template = flattenSettings({ settings }).find(({ value = '' }) => TEMPLATE.test(value))
@@ -201,7 +200,7 @@ const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace, Loss?])
   [/\.(chroot_namespace|redact_\w+|require_request_header)$/, 'clients', leaveOutIf(isOn), byTitle],
   [/^log_level$/, 'logs', adaptLogLevel],
   [/^enable_response_header_raft_node_id$/, 'sandbox', enableNodeIdHeader],
-  [/^disable_mlock$/, 'mlock', mlock, 'mlock'],
+  [/^disable_mlock$/, 'mlock', mlock],
   [/./, 'secret', leaveOutIf(({ value, settings }) => (value ?? settings) === undefined), byTitle],
 ]
 
@@ -215,7 +214,6 @@ const TRUSTED_CA = {
   setting: 'storage.retry_join.leader_ca_cert_file',
   used: "the host's trust store has the CA",
   reason: 'certificate',
-  untested: "the hosts' trust in your CA",
 } as const
 
 /** Lists the settings that the sandbox adds to the user's file, each with its reason. */

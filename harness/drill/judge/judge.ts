@@ -1,5 +1,5 @@
 import { minutes } from '../../lib/time.ts'
-import type { Caveat } from '../../verdict/caveats.ts'
+import { type Caveat, listReplacementCaveats } from '../../verdict/caveats.ts'
 import { judgeChecks } from '../../verdict/judge/checks.ts'
 import { addStepName, addStepToLabel } from '../../verdict/judge/describe-objective.ts'
 import {
@@ -99,7 +99,7 @@ function assessDrill(facts: Facts): Assessment {
       ...listDrillCaveats(facts),
       ...(objectives.some(isByPlatform) ? [{ code: 'no-credit' } as const] : []),
       ...listApplicationCaveats(facts, objectives),
-      ...(plan.replacements ?? []).map((each): Caveat => ({ code: 'replacement', ...each })),
+      ...listReplacementCaveats(plan.replacements ?? []),
     ],
     details: {
       seed: plan.seed,

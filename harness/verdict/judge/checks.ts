@@ -88,10 +88,19 @@ export function explainCheck(check: CheckResult): Explained {
 }
 
 /** Returns a caveat for each postcondition and each fact that was not checked. */
-export const listCheckCaveats = (events: readonly Event[]): readonly Caveat[] => [
-  ...findChecks(events, 'postcondition', 'not-checked').map(toCaveat),
-  ...findChecks(events, 'fact', 'not-checked').map(toCaveat),
-]
+export function listCheckCaveats(events: readonly Event[]): readonly Caveat[] {
+  const unchecked = [
+    ...findChecks(events, 'postcondition', 'not-checked'),
+    ...findChecks(events, 'fact', 'not-checked'),
+  ]
+  // A correct job may encrypt its backups, and may leave their deletion to a lifecycle rule.
+  return unchecked.map((check): Caveat => {
+    const { id, at, saw: why } = check
+    if (id === 'retention') return { code: 'retention-not-checked', why }
+    const isRestored = id === 'backup-stored' && ofType(events, 'restore').some((it) => it.at > at)
+    return isRestored ? { code: 'backup-checked-by-restore', why } : toCaveat(check)
+  })
+}
 
 const toCaveat = ({ procedure, title, saw: why }: CheckResult): Caveat =>
   procedure === undefined

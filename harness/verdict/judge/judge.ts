@@ -1,5 +1,5 @@
 import { listSentences, toSentence } from '../../lib/sentence.ts'
-import { type Caveat, dedupeCaveats, listHeadlinePhrases } from '../caveats.ts'
+import { type Caveat, type CaveatOrDoubt, dedupeCaveats, listHeadlinePhrases } from '../caveats.ts'
 import { ofType } from '../record/find-events.ts'
 import type { Objective, ObjectiveOf } from '../record/objectives.ts'
 import type { AnyPlan } from '../record/plan.ts'
@@ -68,8 +68,8 @@ export function buildVerdict(record: RunRecord, assessment: Assessment): Verdict
   const { name, title, source, product } = plan
   const times = ofType(events, 'clock').map(({ utc }) => utc)
   const caveats = dedupeCaveats([
-    ...doubts.map(toCaveat),
     ...assessment.caveats,
+    ...listSkippedSteps(timeline),
     ...listStepCaveats(events),
     ...listCheckCaveats(events),
   ])
@@ -101,7 +101,11 @@ export function buildVerdict(record: RunRecord, assessment: Assessment): Verdict
       requests: history.filter(({ lane }) => lane !== 'read-back').length,
       ...(staleReads && { staleReads }),
     },
-    caveats: [...caveats, ...listEndingCaveats(assessment.ending, conclusion.because)],
+    caveats: [
+      ...dedupeCaveats(doubts.map(toCaveat)),
+      ...caveats,
+      ...listEndingCaveats(assessment.ending, conclusion.because),
+    ],
     wasInterrupted:
       conclusion.result !== 'failed' &&
       conclusion.reasons.some((reason) => INTERRUPTIONS.includes(reason)),
@@ -112,7 +116,7 @@ export function buildVerdict(record: RunRecord, assessment: Assessment): Verdict
 /** The reasons after which `--resume` runs a scenario again. */
 const INTERRUPTIONS: Verdict['reasons'] = ['stopped', 'no-end', 'storage-error']
 
-const toCaveat = ({ reason, because: text, explanation }: Objection): Caveat => ({
+const toCaveat = ({ reason, because: text, explanation }: Objection): CaveatOrDoubt => ({
   code: 'doubt',
   reason,
   text,
@@ -120,7 +124,7 @@ const toCaveat = ({ reason, because: text, explanation }: Objection): Caveat => 
 })
 
 /** An error that has ended the run must be named, even if another reason has decided the result. */
-function listEndingCaveats(ending: Ending | undefined, because: string): readonly Caveat[] {
+function listEndingCaveats(ending: Ending | undefined, because: string): readonly CaveatOrDoubt[] {
   if (ending === undefined || toSentence(ending.because) === because) return []
   const explanation = listSentences(ending)
   return [toCaveat({ reason: ending.reason, because: 'the run did not end normally', explanation })]
@@ -239,6 +243,11 @@ function describeServerVersions(events: RunRecord['events']): string {
     ).join(', ')
   })
   return before === after ? (before ?? '') : `${before} → ${after}`
+}
+
+function listSkippedSteps({ steps }: Verdict['timeline']): readonly Caveat[] {
+  const { length } = steps.filter(({ outcome, by }) => outcome === 'manual' && by === undefined)
+  return length > 0 ? [{ code: 'manual-steps-skipped', steps: length }] : []
 }
 
 /** Returns a caveat for each substitution, and one caveat for all programs. */

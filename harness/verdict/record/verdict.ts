@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { list, Ms } from '../../lib/schemas.ts'
 import { Product } from '../../spec/product.ts'
-import { type Caveat, dedupeCaveats } from '../caveats.ts'
+import { type CaveatOrDoubt, dedupeCaveats } from '../caveats.ts'
 import { INSTANCE_FIELDS } from './applications.ts'
 import { ClusterFacts } from './cluster-facts.ts'
 import { Format } from './format.ts'
@@ -430,7 +430,7 @@ export const Verdict = StoredVerdict.extend({
   /** The amount of data, such as `500 MB: 106,000 secrets`. Unset if no recovery was measured. */
   data: z.strictObject({ text: z.string(), setting: z.string().optional() }).optional(),
   objectives: list(ObjectiveResult),
-  caveats: list(z.custom<Caveat>()),
+  caveats: list(z.custom<CaveatOrDoubt>()),
 })
 export type Verdict = z.infer<typeof Verdict>
 

@@ -2,4 +2,4 @@ about: A team's restore of a cluster with key shares needs no substitution but i
 runs:
   - command: run full-restore
     result: passed
-    prints: [6 substitutions]
+    prints: ["Substitution: "]
