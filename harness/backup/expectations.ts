@@ -132,9 +132,13 @@ export function buildLocationObjectives(
 
 /** Returns the keys below `backups` that the user has set, and the values of `backups.expect`. */
 export function readBackupKeys(project: Project) {
-  const { expect = {}, ...others } = isUserProject(project) ? project.backups : {}
+  const { expect = {}, accept = {}, ...others } = isUserProject(project) ? project.backups : {}
   const { 'cluster-id': clusterId, mounts, secrets } = expect
-  const backupKeys = [...Object.keys(others), ...Object.keys(expect).map((key) => `expect.${key}`)]
+  const backupKeys = [
+    ...Object.keys(others),
+    ...Object.keys(expect).map((key) => `expect.${key}`),
+    ...Object.keys(accept).map((key) => `accept.${key}`),
+  ]
   return { backupKeys, stated: { clusterId, mounts, secrets } }
 }
 

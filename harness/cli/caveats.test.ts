@@ -15,6 +15,7 @@ import {
   findCaveats,
   isSetup,
   listHeadlinePhrases,
+  QUICK_RUN,
 } from '../verdict/caveats.ts'
 import { judgeRecord } from '../verdict/judge/judge.ts'
 import { KINDS } from './kinds.ts'
@@ -54,8 +55,7 @@ const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   'fault-healed': [{ fault: 'kill a', afterMs: 3000, by: 'vault-drill' }, 'after 3 s'],
   'procedure-failed': [{ procedure: 'start.md', number: 2 }, 'start.md stopped at its step 2'],
   'recovered-before-repair': [{ step: 2, text: 'leader killed' }, 'passed before the repair'],
-  'came-back-different': [{ items: ['the policy shop'] }, 'different: the policy shop'],
-  'not-restored': [{ items: ['the policy shop'] }, 'restored: the policy shop'],
+  'worked-around': [{ text: 'the policy shop' }, 'has done to the policy shop'],
   'k6-exceptions': [
     { exceptions: 2, text: 'TypeError' },
     'threw 2 exceptions outside of an outage',
@@ -63,10 +63,9 @@ const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   'k6-checks': [{ failures: 3, text: 'is right' }, 'without a threshold failed: is right'],
   'little-data': [{}, 'restored Vault was nearly empty'],
   'root-token': [{}, 'a wrong policy or an expired token'],
-  'token-expires': [{ ttlMs: 60_000, isRenewed: false }, 'the job does not renew it'],
-  'backup-on-node': [{}, 'does not survive the loss of that node'],
+  accepted: [{ key: 'only-on-node', text: 'a', why: 'NFS' }, 'accepts that: NFS'],
   'backups-lost': [{ claims: ['snapshots'] }, 'which were in the claim snapshots'],
-  'application-not-proven': [{ name: 'shop' }, 'each instance of shop'],
+  'application-without-outage': [{ name: 'shop' }, 'how shop recovers'],
   'application-not-run': [{ name: 'shop', why: 'no image' }, 'did not run: no image'],
   'no-application-after-backup': [{}, 'issued after the backup not tested'],
   'outage-shortened': [{ assumedMs: 240_000 }, 'RTO includes 4 min of assumed time'],
@@ -120,13 +119,14 @@ async function renderOutputs(names: readonly string[]): Promise<Record<string, s
   const run = await readRun(writeRun(out, records), KINDS)
   const scenarios = run.scenarios.map((each) => ({
     ...each,
-    verdict: { ...each.verdict, caveats },
+    verdict: { ...each.verdict, caveats, because: listHeadlinePhrases(caveats).join('; ') },
   }))
   const terminal = describeSummary({ ...run, scenarios }, { isVerbose: true }).join('\n')
   // The other kinds of run print one verdict.
   const ofVerdict = scenarios.flatMap(({ verdict }) => describeVerdict('a', verdict)).join('\n')
   return {
-    terminal,
+    // The last line has the result.
+    terminal: terminal.slice(0, terminal.lastIndexOf('\n')),
     brief: describeSummary({ ...run, scenarios }).join('\n'),
     'terminal of a verdict': ofVerdict,
     ...(await renderPages({ ...run, scenarios })),
@@ -146,17 +146,31 @@ const removeFolded = (text: string): string =>
 describe.each([['a'], ['a', 'b', 'c', 'd']])('in run %#', async (...names) => {
   const { brief = '', ...outputs } = await renderOutputs(names)
 
+  const phrases = listHeadlinePhrases(caveats)
+
   test.each(all)('--verbose shows $code once', ({ shows }) => {
-    const sections = outputs.terminal?.slice(0, outputs.terminal.lastIndexOf('\n'))
-    expect(sections?.split(shows)).toHaveLength(2)
+    expect(outputs.terminal?.split(shows)).toHaveLength(2)
   })
 
-  test('without --verbose, the terminal has the phrases in its last line, and no setup', () => {
-    const result = brief.split('\n').at(-1)
-    const phrases = listHeadlinePhrases(names.flatMap(() => caveats))
-    expect(phrases.filter((phrase) => !result?.includes(phrase))).toEqual([])
+  test('without --verbose, the terminal has the phrases in one line of each scenario, and no setup', () => {
+    const own = phrases.filter((phrase) => phrase !== QUICK_RUN)
+    const lines = brief.split('\n').filter((line) => own.every((phrase) => line.includes(phrase)))
+    expect(lines).toHaveLength(names.length)
     expect(all.filter(({ caveat, shows }) => isSetup(caveat) && brief.includes(shows))).toEqual([])
   })
+
+  test.each(['terminal of a verdict', 'report.html', 'report.md', 'junit.xml'])(
+    '%s has the phrases in one line of each scenario',
+    (format) => {
+      const lines = removeEscapes(removeFolded(outputs[format] ?? ''))
+        .toLowerCase()
+        .split('\n')
+      const beside = lines.filter((line) =>
+        phrases.every((each) => line.includes(each.toLowerCase())),
+      )
+      expect(beside.length).toBeGreaterThanOrEqual(names.length)
+    },
+  )
 
   describe.each(['terminal', 'terminal of a verdict', 'report.html', 'report.md', 'junit.xml'])(
     '%s',
@@ -169,16 +183,6 @@ describe.each([['a'], ['a', 'b', 'c', 'd']])('in run %#', async (...names) => {
         const title = before.match(/Caveats|What was tested/g)?.at(-1)
         expect(visible).toContain(shows)
         expect(title).toBe(isSetup(caveat) ? 'What was tested' : 'Caveats')
-      })
-
-      test('has each phrase before its sections', () => {
-        const [first = ''] = visible.split('What was tested', 1)
-        const beside = format === 'terminal' ? visible.split('\n').at(-1) : first
-        expect(
-          listHeadlinePhrases(caveats).filter(
-            (each) => !beside?.includes(each.replace(/^\d+ manual/, 'manual').slice(1)),
-          ),
-        ).toEqual([])
       })
 
       // JUnit cannot fold text, and the terminal refers to the report.

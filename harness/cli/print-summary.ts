@@ -24,7 +24,7 @@ import {
 import { explainPass } from '../report/passes.ts'
 import { collectCaveats, listMissingScenarios, type Run } from '../report/read-run.ts'
 import { renderTerminal } from '../report/section.ts'
-import { listHeadlinePhrases } from '../verdict/caveats.ts'
+import { listHeadlinePhrases, QUICK_RUN } from '../verdict/caveats.ts'
 import { COLORS, formatReason, formatResultWord } from './print-verdict.ts'
 
 type Options = {
@@ -46,7 +46,7 @@ export function describeSummary(run: Run, { columns, isVerbose }: Options = {}):
       : listBriefObjectives(verdict)
     return joinBlocks([numbers, skipped, describeOnlyResult(only, run)])
   }
-  const caveats = isVerbose ? renderTerminal(listRunCaveatSections(run.scenarios)) : []
+  const caveats = isVerbose ? renderTerminal(listRunCaveatSections(run.scenarios)) : listGaps(rows)
   return joinBlocks([
     tabulate(rows, columns),
     [...caveats, ...skipped],
@@ -105,6 +105,17 @@ const describeGaps = ({ scenarios }: Run): string =>
     .map((phrase) => `; ${phrase}`)
     .join('')
 
+/** Lists what narrows the result of each scenario. The last line says whether the run was quick. */
+function listGaps(rows: readonly OverviewRow[]): readonly string[] {
+  const lines = rows.flatMap(({ name, scenario }) => {
+    const phrases = listHeadlinePhrases(
+      scenario.verdict.caveats.filter(({ code }) => code !== 'quick'),
+    )
+    return phrases.length > 0 ? `${name}: ${phrases.join('; ')}` : []
+  })
+  return lines.length > 0 ? ['Caveats:', ...indent([...new Set(lines)])] : []
+}
+
 function describeTotals(run: Run, failures: readonly Failure[]): readonly string[] {
   const { scenarios } = run.file
   const missing = listMissingScenarios(run)
@@ -119,7 +130,7 @@ function describeTotals(run: Run, failures: readonly Failure[]): readonly string
       ? [`Not passed: ${failures.map(({ names }) => names).join(', ')}`]
       : []),
     ...(missing.length > 0 ? [`No result: ${missing.join(', ')}`] : []),
-    `${total}${describeConditions(run)}: ${counts.join(', ')}${describeGaps(run)}`,
+    `${total}${describeConditions(run)}: ${counts.join(', ')}${run.file.quick ? `; ${QUICK_RUN}` : ''}`,
   ]
 }
 

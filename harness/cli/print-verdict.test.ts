@@ -25,7 +25,7 @@ function linesOf(parts: Partial<Verdict>): readonly string[] {
 }
 
 test('a verdict says with how much data it was measured', () => {
-  expect(linesOf({ data: { text: 'an unknown amount' } })).toContain('  Data: an unknown amount')
+  expect(linesOf({ data: { text: 'an unknown amount' } })).toContain('    Data: an unknown amount')
 })
 
 test('a verdict is an aligned table, whatever the titles of its checks', () => {

@@ -197,6 +197,20 @@ test.each<[string, (job: Job) => unknown]>([
   expect((await job.call()).stdout).toMatch(new RegExp(`^PASSED .*${phrase}`, 'm'))
 })
 
+test('a job that has stopped beside another one is inconclusive, unless it is accepted', async () => {
+  const job = newJob()
+  for (const i of range(10, 16)) {
+    const time = job.timeOf(i) + minutes(5)
+    job.write(`${job.root}/primary/prod/${i}.snap`, datedSnapshot(time), time)
+  }
+  const project = PROJECT.replace('copy: copy, ', '')
+  job.write(`${job.root}/vault-drill.yaml`, project, Date.now())
+  expect((await job.call()).stdout).toMatch(/^INCONCLUSIVE .*backups.accept.stopped-job/ms)
+  const accepted = project.replace('12h', '12h, accept: { stopped-job: retired }')
+  job.write(`${job.root}/vault-drill.yaml`, accepted, Date.now())
+  expect((await job.call()).stdout).toMatch(/^PASSED .*may have stopped/m)
+})
+
 test('a location is not its own copy', async () => {
   const job = newJob()
   rmSync(`${job.root}/copy`, { recursive: true })

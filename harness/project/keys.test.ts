@@ -97,6 +97,7 @@ const FILES = {
 }
 
 const SHAMIR = { 'server.seal': 'shamir', 'server.key-shares': 5, 'server.key-threshold': 3 }
+const OWN_JOB = { 'runbook.procedures': { backup: { run: 'true' } } }
 const PROCEDURE = { 'runbook.folder': 'runbook' }
 const ALERTS = { 'alerts.rules': 'alerts.yml' }
 const COMPOSE = { 'applications.*.compose': 'shop/compose.yaml' }
@@ -139,6 +140,8 @@ const COMPARED: Readonly<Record<string, readonly [value: unknown, needs?: Settin
   'backups.bandwidth': ['100Mbit/s'],
   'backups.copy-lag': ['5min', { 'backups.copy': 's3://copies/' }],
   'backups.retention': ['30d'],
+  'backups.accept.token-expires': ['Agent', OWN_JOB],
+  'backups.accept.only-on-node': ['NFS', OWN_JOB],
   'backups.expect.cluster-id': ['0f8fad5b-d9cb-469f-a165-70867728950e'],
   'backups.expect.mounts': [['secret']],
   'backups.expect.secrets': [10],
@@ -175,6 +178,8 @@ const WITHOUT_EFFECT_ON_PROOFS = [
   // They change how a procedure is judged, and not what it does.
   'runbook.may-fail',
   'runbook.may-be-refused',
+  // It changes how a listing is judged, and the result still names the job.
+  'backups.accept.stopped-job',
   // They give a watch access to its cluster.
   'clusters.*.ca',
   'clusters.*.token-command',
@@ -245,7 +250,7 @@ const ON_BOTH_TARGETS = [
   ...['location', 'endpoint', 'kms-alias', 'every', 'bandwidth', 'retention'].map(
     (key) => `backups.${key}`,
   ),
-  ...['copy', 'copy-lag', 'expect'].map((key) => `backups.${key}`),
+  ...['copy', 'copy-lag', 'accept', 'expect'].map((key) => `backups.${key}`),
   ...[
     'folder',
     'procedures',

@@ -653,6 +653,22 @@ export const ProjectFile = z.strictObject({
       retention: Duration.optional().describe(
         'How far the snapshots must reach back, such as `90d`. `snapshot rpo` checks the retention of your real backups. A drill checks which snapshots your backup job deletes.',
       ),
+      accept: z
+        .strictObject({
+          'token-expires': Text.optional().describe(
+            'Why the backup job need not renew its token: `Vault Agent renews it`.',
+          ),
+          'only-on-node': Text.optional().describe(
+            'Why a backup on a Vault node outlasts that node: `the folder is an NFS share`.',
+          ),
+          'stopped-job': Text.optional().describe(
+            'Why one of several jobs in the location has stopped: `replaced by the CronJob`.',
+          ),
+        })
+        .optional()
+        .describe(
+          'Findings that are intended at your site, each with its reason. They then do not prevent a pass.',
+        ),
       expect: z
         .strictObject({
           'cluster-id': Text.optional().describe('The `Cluster ID` that `vault status` prints.'),
@@ -728,7 +744,7 @@ export const ProjectFile = z.strictObject({
         .record(Text, z.array(ChangeRule).min(1).meta({ title: 'list of changes' }))
         .optional()
         .describe(
-          'The allowed side effects of each procedure: `start-nodes: [adds policies app-*]`. The verdict lists each side effect that occurred.',
+          'The allowed side effects of each procedure or incident: `start-nodes: [adds policies app-*]`. The verdict lists each side effect that occurred.',
         ),
     })
     .prefault({})

@@ -173,11 +173,9 @@ const CAVEATS = {
     ({ text }) =>
       `the probe of "${text}" passed before the repair began, so the run does not prove that the repair works`,
   ),
-  'not-restored': narrows<{ items: readonly string[] }>(
-    ({ items }) => `not restored: ${listFew(items)}`,
-  ),
-  'came-back-different': narrows<{ items: readonly string[] }>(
-    ({ items }) => `came back different: ${listFew(items)}`,
+  'worked-around': narrows<{ text: string }>(
+    ({ text }) => `still as the fault left it: ${text}`,
+    ({ text }) => `the recovery only works around what the fault has done to ${text}`,
   ),
   'k6-exceptions': narrows<{ exceptions: number; text: string }>(
     ({ exceptions }) => `${count(exceptions, 'exception')} in the k6 script`,
@@ -199,14 +197,8 @@ const CAVEATS = {
       'the backup ran with the root token, so a wrong policy or an expired token of your backup job would go unnoticed',
     () => 'To test the token of your job, set runbook.procedures.backup.token',
   ),
-  'token-expires': narrows<{ ttlMs: number; isRenewed: boolean }>(
-    ({ ttlMs }) => `backup token expires in ${formatMs(ttlMs)}`,
-    ({ ttlMs, isRenewed }) =>
-      `the token of the backup job expires in ${formatMs(ttlMs)}, ${isRenewed ? 'before the next backup renews it' : 'and the job does not renew it'}`,
-  ),
-  'backup-on-node': narrows(
-    () => 'backup stored only on a Vault node',
-    () => 'the backup is stored only on a node, so it does not survive the loss of that node',
+  accepted: setup<{ key: string; text: string; why: string }>(
+    ({ key, text, why }) => `${text}. backups.accept.${key} accepts that: ${why}`,
   ),
   'backups-lost': narrows<{ claims: readonly string[] }>(
     () => 'backups destroyed by the fault',
@@ -214,10 +206,8 @@ const CAVEATS = {
   ),
 
   // Caveats about applications
-  'application-not-proven': narrows<{ name: string }>(
-    ({ name }) => `recovery of ${name} not proven`,
-    ({ name }) =>
-      `the run does not prove that each instance of ${name} can read from Vault after an outage`,
+  'application-without-outage': setup<{ name: string }>(
+    ({ name }) => `Vault had no outage, so the run does not show how ${name} recovers from one`,
   ),
   'application-not-run': narrows<{ name: string; why: string }>(
     ({ name }) => `application ${name} not run`,
@@ -364,7 +354,7 @@ const CAVEATS = {
     () =>
       'the watch read the server version only at its start, and did not measure how much data the cluster holds',
   ),
-} satisfies Record<string, Rule<never> & { readonly kind: 'narrows' | 'setup' }>
+} satisfies Record<string, { readonly kind: 'narrows' | 'setup' }>
 
 /** `buildVerdict` derives `doubt` from the doubts, which have decided the result. */
 const RULES = {
@@ -487,10 +477,4 @@ export function describeReplacements(all: readonly Replacement[]): readonly stri
   const counted = `The sandbox overrides ${settings.length} of your settings, without editing your files${unlisted}`
   const heading = [counted, ...listHeadlinePhrases(caveats)].join('; ')
   return all.length === 0 ? [] : [heading, ...shown.map((line) => `  ${line}`)]
-}
-
-/** Joins the first three items, and counts the others. */
-function listFew(items: readonly string[]): string {
-  const more = items.length > 3 ? `, and ${items.length - 3} more` : ''
-  return `${items.slice(0, 3).join(', ')}${more}`
 }

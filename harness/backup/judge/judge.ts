@@ -21,7 +21,7 @@ import type { LocationPlan, SnapshotPlan } from '../record/plan.ts'
 import { listUncheckedKeys } from './backup-keys.ts'
 import { judgeContents, listContentCaveats } from './contents.ts'
 import { judgeExpectedData, judgeNewestData, leavesSecretsOpen } from './expected-data.ts'
-import { judgeLocation, listLocationCaveats } from './location.ts'
+import { findStoppedJobs, judgeLocation, listLocationCaveats } from './location.ts'
 import { findRecoveryPoints } from './recovery-points.ts'
 import { judgeSnapshotAge } from './snapshot-age.ts'
 import { judgeUpgrade, listUpgradeCaveats } from './upgrade.ts'
@@ -63,6 +63,7 @@ export function judgeSnapshotRpo(record: RunRecord<LocationPlan>): Verdict {
   return buildVerdict(record, {
     ...assessSteps(record),
     objectives,
+    doubts: [...listRecordedDoubts(record), ...findStoppedJobs(record)],
     summary: [summarizeResults(objectives.filter(({ target }) => target !== undefined))],
     details: facts ? { realCluster: { facts, savedAt: newest.time } } : {},
     caveats: [

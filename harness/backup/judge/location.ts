@@ -1,7 +1,8 @@
 import { count } from '../../lib/count.ts'
-import { findMax } from '../../lib/extremes.ts'
+import { findMax, findMin } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import { type Caveat, describeCaveat } from '../../verdict/caveats.ts'
+import type { Doubt } from '../../verdict/judge/doubts.ts'
 import { duration, type Judgement, notTested } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
@@ -9,6 +10,7 @@ import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
 import { getNamePattern, isMisdated, type ListedFile } from '../record/listing.ts'
+import type { LocationPlan } from '../record/plan.ts'
 import {
   type Dated,
   describeTimeSource,
@@ -72,16 +74,55 @@ function findUnmeasured(objective: Objective, points: Points): Caveat[] {
     (point) => point.time > now - objective.periodMs && predatesLocation(point, listing),
   )
   if (copied.length > 1) caveats.push({ code: 'arrival-unknown', files: copied.length })
-  // A clone has the mounts of its origin, so only the names show that one of two jobs has stopped.
-  const jobs = Map.groupBy(listPossiblePoints(points), ({ file }) => getNamePattern(file))
-  for (const [pattern, own] of jobs.size > 1 ? jobs : []) {
-    const [ageMs, ...earlier] = listGaps(own, -Infinity, now).map(measureSpan).reverse()
-    if (ageMs === undefined) continue
-    const hasStopped =
-      earlier.length > 0 && ageMs > Math.max(objective.limitMs, 2 * findMax(earlier))
-    if (hasStopped) caveats.push({ code: 'series-stopped', pattern, ageMs })
+  for (const { pattern, ageMs } of findStoppedSeries(objective, points)) {
+    caveats.push({ code: 'series-stopped', pattern, ageMs })
   }
   return caveats
+}
+
+/** Returns a doubt for each job that has stopped, while another one meets the RPO in its place. */
+export function findStoppedJobs({ plan, events }: RunRecord<LocationPlan>): readonly Doubt[] {
+  const points = findRecoveryPoints(events, 'primary')
+  const objective = plan.objectives
+    .filter((each) => each.kind === 'location')
+    .find(({ measure }) => measure === 'gap')
+  if (!points || !objective || plan.backupKeys?.includes('accept.stopped-job')) return []
+  return findStoppedSeries(objective, points)
+    .filter(({ isJob }) => isJob)
+    .map(({ pattern, ageMs }) => ({
+      reason: 'job-stopped',
+      because: describeCaveat({ code: 'series-stopped', pattern, ageMs }),
+      explanation: [
+        'Another job ran beside it, so the newer snapshots may be of another cluster',
+        'Give each cluster its own location, or state the reason in backups.accept.stopped-job',
+      ],
+      about: 'met',
+    }))
+}
+
+/** People do not save this many snapshots at even intervals. */
+const SCHEDULED_GAPS = 3
+
+/**
+ * Finds the names that no newer file has. A clone has the mounts of its origin, so only the names show
+ * that one of two jobs has stopped. `isJob` rules out manual snapshots, and a job with new names.
+ */
+function findStoppedSeries({ limitMs }: Objective, points: Points) {
+  const all = listPossiblePoints(points)
+  const series = Map.groupBy(all, ({ file }) => getNamePattern(file))
+  return (series.size > 1 ? [...series] : []).flatMap(([pattern, own]) => {
+    const [ageMs, ...earlier] = listGaps(own, -Infinity, points.now).map(measureSpan).reverse()
+    if (ageMs === undefined || earlier.length === 0) return []
+    if (ageMs <= Math.max(limitMs, 2 * findMax(earlier))) return []
+    const last = earlier.slice(0, SCHEDULED_GAPS)
+    const isScheduled =
+      last.length === SCHEDULED_GAPS && findMax(last) <= Math.min(limitMs, 1.1 * findMin(last))
+    const [from = 0, to = 0] = [own.at(-1 - SCHEDULED_GAPS)?.time, own.at(-1)?.time]
+    const ranBeside = all.some(
+      (each) => !own.includes(each) && from <= each.time && each.time <= to,
+    )
+    return { pattern, ageMs, isJob: isScheduled && ranBeside }
+  })
 }
 
 const missed = (reason: Reason, because: string, ...explanation: readonly string[]) =>

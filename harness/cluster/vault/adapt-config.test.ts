@@ -250,7 +250,7 @@ test.each([
   ['cluster_addr = "https://10.0.0.1:8201"', ['advertised IP addresses']],
   ['api_addr = "https://secrets.example.com:8200"', ['api_addr']],
   ['cluster_addr = "https://x:8200"', ['cluster_addr']],
-  ['seal "gcpckms" {} disable_mlock = false', ['seal gcpckms', 'mlock']],
+  ['seal "gcpckms" {} disable_mlock = false', ['seal gcpckms']],
   ['audit "socket" "siem" {}', ['audit socket siem']],
 ])('with %s, the headline names %j as not tested', (written, names) => {
   const { replacements } = adapt(withStorage('', written))

@@ -119,12 +119,16 @@ export class Applications implements Deployments {
     await this.#waitForAll(works, Math.min(atMostMs, this.#setup.limitMs), signal)
   }
 
-  /** Waits until all instances are stably healthy and served by Vault, or the limit has passed. */
-  async waitForRecovery(signal: AbortSignal): Promise<void> {
+  /**
+   * Waits until all instances are stably healthy and served by Vault, or the limit has passed.
+   * @param servedSince the end of the clients' last outage, which may have been too short for the clock
+   */
+  async waitForRecovery(signal: AbortSignal, servedSince = 0): Promise<void> {
     const restoredAt = this.#setup.events.all.findLast(({ type }) => type === 'restore')?.at ?? 0
     const holdMs = computeInstanceHoldMs(this.#setup.holdMs)
     const works = (each: RunningInstance, since: number) =>
-      each.wasHealthy(since, holdMs) && each.isServed(Math.max(this.#outageAt, restoredAt))
+      each.wasHealthy(since, holdMs) &&
+      each.isServed(Math.max(this.#outageAt || servedSince, restoredAt))
     // Only a failed check that began after the limit proves a miss, and each check may hang.
     const lastCheckMs = 2 * CHECK_TIMEOUT_MS
     await this.#waitForAll(works, this.#setup.limitMs + holdMs + lastCheckMs, signal)

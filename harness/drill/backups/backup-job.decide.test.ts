@@ -36,6 +36,17 @@ const job = { begunMs: Date.parse('2026-01-01T10:00:00Z'), stored: [], nodes: ['
 const issued = (time: string) => ({ token_ttl: 60, token_issue_time: `2026-01-01T${time}Z` })
 
 test.each([
+  ['its own token', 'job', true],
+  ['the token of an application', 'shop', false],
+])('whether a renewal of %s counts', (_, accessor, isRenewed) => {
+  const requests = [
+    { ...request, caller: { ...issued('09:59:50'), accessor: 'job' } },
+    { ...request, name: 'write auth/token/renew-self', caller: { accessor } },
+  ]
+  expect(describeJob({ ...job, requests })).toMatchObject({ isRenewed })
+})
+
+test.each([
   ['the root token', { policies: ['root'] }, { hasRootToken: true }],
   ['an older token', issued('09:59:50'), { tokenTtlMs: 60_000, isRenewed: false }],
   ['a token from its own login', issued('10:00:00'), {}],

@@ -20,7 +20,13 @@ export function describeJob({ requests, begunMs, stored, nodes }: Job): EventBod
   const token = requests.findLast(({ name }) => name === 'read sys/storage/raft/snapshot')?.caller
   // The log has whole seconds. A token that the job gets by a login is new at each run.
   const isKept = Date.parse(token?.token_issue_time ?? '') < begunMs - seconds(1)
-  const isRenewed = requests.some(({ name, error }) => /auth\/token\/renew/.test(name) && !error)
+  // An application may renew its own token while the job runs.
+  const isRenewed = requests.some(
+    ({ name, error, caller }) =>
+      /auth\/token\/renew/.test(name) &&
+      !error &&
+      (!name.endsWith('-self') || caller?.accessor === token?.accessor),
+  )
   const isOnNode = (name: string) => nodes.some((node) => name.startsWith(`${node}:`))
   return {
     type: 'backup-job',

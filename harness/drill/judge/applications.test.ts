@@ -167,11 +167,11 @@ test('an instance is not blamed for an RTO that Vault has missed', () => {
 test.each([
   ['`true`', always],
   ['one that fails only at the start', afterStart],
-])('a failover that %s does not notice proves nothing, and the headline says so', (_, health) => {
+])('a failover that %s does not notice is inconclusive', (_, health) => {
   const verdict = judgeSpoiled(
     application({ first: always, 'in-outage': health }, { isServed: never }),
   )
-  expect(verdict.because).toContain('shop not proven')
+  expect(verdict).toMatchObject({ result: 'inconclusive', reasons: ['check-proves-nothing'] })
   expect(rowsOf(verdict).map(({ result }) => result)).toEqual(['inconclusive', 'inconclusive'])
 })
 

@@ -30,9 +30,6 @@ import { describeInstance, type InstanceHistory } from './instances.ts'
 import { findPeriod } from './periods.ts'
 import { judgeBlindness } from './recovery.ts'
 
-/** After a shorter outage without a restore, an application that is not proven is only a caveat. */
-const LONG_OUTAGE_MS = 20_000
-
 type Limits = {
   /** The allowed delay after Vault's recovery, or after the procedure's last step. */
   readonly delayMs: number
@@ -152,7 +149,7 @@ function judgeUnseen({ pauses }: InstanceHistory, { delayMs, rtos }: Limits, fac
  * ask `sys/health`, or read from a cache.
  */
 function judgeResponses(instance: InstanceOnTimeline, limits: Limits, facts: Facts): Judgement {
-  const { events, recoveries, timeline, healthChecks = [] } = facts
+  const { recoveries, timeline, healthChecks = [] } = facts
   const all = healthChecks.filter(({ application }) => application === instance.application)
   const checks = all.filter((each) => each.instance === instance.instance)
   const { issued = Infinity } = timeline.faults[0] ?? {}
@@ -174,27 +171,29 @@ function judgeResponses(instance: InstanceOnTimeline, limits: Limits, facts: Fac
   if (isRefused && judged.result !== 'met') return judged
   const isServedSince = responses.some((at) => at >= refusedAt)
   if (isRefused && (!isServedSince || instance.to - refusedAt < STABLE_MS)) {
-    return unproven('Vault still refuses some of its requests', true)
+    return unproven('Vault still refuses some of its requests')
   }
-  const wasRestored = ofType(events, 'restore').length > 0
-  if (recoveries.length === 0 && !wasRestored) return unproven('Vault had no outage', false)
+  if (!hadOutage(facts)) {
+    const detail = 'Vault had no outage'
+    return { result: 'inconclusive', measured: 'not tested', detail, isInformational: true }
+  }
   if (downtime.isOver && judged.result !== 'missed') return judged
-  const isRequired = wasRestored || recoveries.some(({ high }) => high >= LONG_OUTAGE_MS)
   return unproven(
     'the drill saw no successful authenticated request from the application to Vault in time',
-    isRequired,
   )
 }
 
-function unproven(detail: string, isRequired: boolean): Judgement {
-  const about = { result: 'inconclusive', measured: 'not proven', detail } as const
-  const why = {
-    because: 'may not have recovered',
-    explanation: [`its health check passes, but ${detail}`],
-  }
-  if (isRequired) return { ...about, reason: 'check-proves-nothing', ...why }
-  return { ...about, isInformational: true }
-}
+const hadOutage = ({ recoveries, events }: Facts): boolean =>
+  recoveries.length > 0 || ofType(events, 'restore').length > 0
+
+const unproven = (detail: string): Judgement => ({
+  result: 'inconclusive',
+  reason: 'check-proves-nothing',
+  measured: 'not proven',
+  detail,
+  because: 'may not have recovered',
+  explanation: [`its health check passes, but ${detail}`],
+})
 
 /** Returns when the last outage, restore or restart was over. Only later responses are proof. */
 function findProofStart({ application, instance }: InstanceOnTimeline, facts: Facts): number {
@@ -341,20 +340,13 @@ function explain(instance: InstanceOnTimeline, facts: Facts): string {
 }
 
 /** Lists what a run does not show about its applications. */
-export function listApplicationCaveats(
-  facts: Facts,
-  results: readonly ObjectiveResult[],
-): Caveat[] {
+export function listApplicationCaveats(facts: Facts): Caveat[] {
   const { plan, events, timeline, recoveries } = facts
   const { applications = [], applicationsLeftOut = [] } = plan
   const hasRestore = ofType(events, 'restore').length > 0
-  const isUnproven = (name: string) =>
-    InstanceName.options
-      .flatMap((instance) => results.filter(({ id }) => id === buildResultId(name, instance)))
-      .some(({ result, isInformational }) => result === 'inconclusive' && isInformational)
-  const caveats = applications
-    .filter(({ name }) => isUnproven(name))
-    .map(({ name }): Caveat => ({ code: 'application-not-proven', name }))
+  const caveats = (hadOutage(facts) ? [] : applications).map(
+    ({ name }): Caveat => ({ code: 'application-without-outage', name }),
+  )
   if (hasRestore && timeline.instances?.every(({ instance }) => instance !== 'after-backup')) {
     caveats.push({ code: 'no-application-after-backup' })
   }

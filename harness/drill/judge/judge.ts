@@ -1,4 +1,3 @@
-import { minutes } from '../../lib/time.ts'
 import { type Caveat, listReplacementCaveats } from '../../verdict/caveats.ts'
 import { judgeChecks } from '../../verdict/judge/checks.ts'
 import { addStepName, addStepToLabel } from '../../verdict/judge/describe-objective.ts'
@@ -17,6 +16,7 @@ import type { ObjectiveResult, Timeline, Verdict } from '../../verdict/record/ve
 import { type DrillRecord, nameSteps } from '../record/plan.ts'
 import { judgeAlert, judgeNoAlert } from './alerts.ts'
 import { judgeApplications, listApplicationCaveats } from './applications.ts'
+import { judgeBackupJob } from './backup-job-risks.ts'
 import { judgeConsistency, judgeReplicas } from './consistency.ts'
 import { measureDisasters } from './disasters.ts'
 import { judgeDns } from './dns.ts'
@@ -30,7 +30,7 @@ import { tabulateLatencies } from './latency-table.ts'
 import { judgeWrites } from './lost-writes.ts'
 import { judgeNoOutage, judgeUncoveredOutages } from './no-outage.ts'
 import { findStepSpan } from './periods.ts'
-import { judgeProbes, listProbeCaveats } from './probes.ts'
+import { judgeEarlyRecoveries, judgeProbes } from './probes.ts'
 import { listTimingCaveats } from './raft-timing.ts'
 import { judgeLaterOutages, judgeRecovery } from './recovery.ts'
 import { judgeRepairs, judgeRepairTime, listFailedProcedures, needsNoProcedure } from './repairs.ts'
@@ -56,6 +56,8 @@ function assessDrill(facts: Facts): Assessment {
   const [k6] = ofType(events, 'k6')
   const stepNames = nameSteps(plan)
   const stopped = listFailedProcedures(facts)
+  const early = judgeEarlyRecoveries(facts.probes, plan, timeline)
+  const job = judgeBackupJob(facts)
   const objectives = [
     ...[...plan.objectives, ...listImplicitObjectives(facts)].flatMap((objective) =>
       objective.kind === 'application'
@@ -72,6 +74,7 @@ function assessDrill(facts: Facts): Assessment {
       (check) => needsNoProcedure(check, facts),
       stopped.length > 0,
     ),
+    ...job.objectives,
   ]
   return {
     timeline,
@@ -79,18 +82,13 @@ function assessDrill(facts: Facts): Assessment {
     writes,
     staleReads,
     ending: findDrillEnding(facts),
-    doubts: findDoubts(facts),
+    doubts: [...findDoubts(facts), ...early.doubts],
     summary: summarizeDrill(objectives),
     caveats: [
       ...stopped,
       ...listHealingCaveats(facts),
-      ...listProbeCaveats(facts.probes, timeline, stepNames),
-      ...ofType(events, 'not-restored').map(
-        ({ items, isDifferent }): Caveat => ({
-          code: isDifferent ? 'came-back-different' : 'not-restored',
-          items,
-        }),
-      ),
+      ...early.caveats,
+      ...job.caveats,
       ...listScriptCaveats(facts),
       ...listTimingCaveats(facts),
       ...(cannotTellStandbys(facts)
@@ -98,7 +96,7 @@ function assessDrill(facts: Facts): Assessment {
         : []),
       ...listDrillCaveats(facts),
       ...(objectives.some(isByPlatform) ? [{ code: 'no-credit' } as const] : []),
-      ...listApplicationCaveats(facts, objectives),
+      ...listApplicationCaveats(facts),
       ...listReplacementCaveats(plan.replacements ?? []),
     ],
     details: {
@@ -199,15 +197,6 @@ function listDrillCaveats({ plan, events, deletions }: Facts): readonly Caveat[]
   }
   if (plan.site?.provisioningMs === undefined && ofType(events, 'provisioned').length > 0) {
     caveats.push({ code: 'no-provisioning-time' })
-  }
-  const everyMs = minutes(plan.cluster.names?.backupEveryMinutes ?? 0)
-  for (const job of ofType(events, 'backup-job').slice(-1)) {
-    const { tokenTtlMs: ttlMs, isRenewed = false } = job
-    if (job.hasRootToken) caveats.push({ code: 'root-token' })
-    if (ttlMs !== undefined && (!isRenewed || ttlMs <= everyMs)) {
-      caveats.push({ code: 'token-expires', ttlMs, isRenewed })
-    }
-    if (job.isOnlyOnNodes) caveats.push({ code: 'backup-on-node' })
   }
   for (const { claims } of ofType(events, 'backups-lost')) {
     caveats.push({ code: 'backups-lost', claims })

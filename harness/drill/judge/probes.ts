@@ -9,12 +9,15 @@ import {
 } from '../../verdict/availability/outages.ts'
 import { measureRecovery, type Recovery } from '../../verdict/availability/recovery.ts'
 import type { Call, Schedule, Series } from '../../verdict/availability/series.ts'
-import type { Caveat } from '../../verdict/caveats.ts'
+import { type Caveat, describeCaveat } from '../../verdict/caveats.ts'
+import type { Doubt } from '../../verdict/judge/doubts.ts'
 import { formatFaultName } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
+import { coversOutages, hasEnforcedRto } from '../../verdict/record/objectives.ts'
 import type { EventOf, Span } from '../../verdict/record/record.ts'
 import type { FaultOnTimeline, ObjectiveResult, Timeline } from '../../verdict/record/verdict.ts'
-import type { DrillRecord } from '../record/plan.ts'
+import { isFunctionFault } from '../record/effects.ts'
+import { type DrillRecord, nameSteps } from '../record/plan.ts'
 import { findRecoveries, type Recoveries } from './recoveries.ts'
 
 export const PROBE_EVERY_MS = 250
@@ -139,16 +142,40 @@ export const judgeProbes = (
     return { ...open, result: 'inconclusive', reason: 'short-watch' }
   })
 
-/** Returns a caveat for each repair that its probe did not need. */
-export const listProbeCaveats = (
+/**
+ * Finds each repair that its probe did not need. That is a doubt if only the probe can prove the
+ * repair, and the incident claims no failover. It is a caveat if another check or result covers it.
+ */
+export function judgeEarlyRecoveries(
   probes: readonly ProbeHistory[],
-  { periods }: Timeline,
-  stepNames: readonly string[],
-): readonly Caveat[] =>
-  probes.flatMap(({ step, recovery }) => {
+  plan: DrillRecord['plan'],
+  { periods, faults }: Timeline,
+) {
+  const doubts: Doubt[] = []
+  const caveats: Caveat[] = []
+  for (const { step, from, to, recovery, hasRecoveredByItself } of probes) {
     const repair = periods.find((each) => each.step === step && each.kind === 'repair')
-    const isEarly =
-      repair && (recovery === undefined || (recovery.isOver && recovery.to < repair.from))
-    const text = stepNames[step - 1] ?? `step ${step}`
-    return isEarly ? { code: 'recovered-before-repair', step, text } : []
-  })
+    if (!repair || (recovery && !(recovery.isOver && recovery.to < repair.from))) continue
+    const text = nameSteps(plan)[step - 1] ?? `step ${step}`
+    const caveat = { code: 'recovered-before-repair', step, text } as const
+    const own = faults.filter(({ issued }) => from <= issued && issued <= to)
+    const claimsFailover = plan.objectives.some(
+      (each) =>
+        each.kind === 'recovery' &&
+        each.isFailover &&
+        !each.isInformational &&
+        coversOutages(each, step),
+    )
+    // A fault without a witness, and an RTO that did not time the repair, are inconclusive anyway.
+    const isJudged = !recovery || (hasRecoveredByItself && hasEnforcedRto(plan.objectives, step))
+    if (isJudged || claimsFailover || !own.every(isFunctionFault)) caveats.push(caveat)
+    else
+      doubts.push({
+        reason: 'no-witness',
+        because: describeCaveat(caveat),
+        explanation: ['Make the fault last until the repair'],
+        about: 'met',
+      })
+  }
+  return { doubts, caveats }
+}

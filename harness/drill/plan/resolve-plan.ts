@@ -141,7 +141,11 @@ function buildPlan(scenario: Scenario, variant: Variant, system: System): Plan {
     runbook: planRunbook(runbook, Object.keys(collectProcedures(scenario))),
     sideEffects: project.runbook['side-effects'],
     ...(runbook.procedures[getProcedureByRole('backup')] && {
-      backups: { everyMs: project.backups.every, retentionMs: project.backups.retention },
+      backups: {
+        everyMs: project.backups.every,
+        retentionMs: project.backups.retention,
+        accept: project.backups.accept,
+      },
     }),
     setup: planSetup(name, scenario, system, cluster),
     site: planSite(project),

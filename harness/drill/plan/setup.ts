@@ -166,6 +166,9 @@ function describeProcedure(name: string, project: Project, options: FindOptions)
       project.runbook['side-effects']?.[basename(name)],
       ...project.runbook.survives,
       ...(token ? [readFile(token.policy, String), token.period] : []),
+      ...(name === getProcedureByRole('backup')
+        ? Object.keys(project.backups.accept ?? {}).filter((key) => key !== 'stopped-job')
+        : []),
       ...(project.site['replaces-hosts'] ? ['replaces-hosts'] : []),
       ...listNamed([...procedure.before, ...blocks, ...variables]),
     ]

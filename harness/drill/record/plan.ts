@@ -117,8 +117,14 @@ export const Plan = AnyPlan.extend({
   runbook: RunbookPlan.optional(),
   /** The side effects that each procedure may have, from `runbook.side-effects`. */
   sideEffects: z.record(z.string(), Texts).readonly().optional(),
-  /** `backups.every` and `backups.retention` of the project, if the user's own job makes backups. */
-  backups: z.strictObject({ everyMs: Ms.optional(), retentionMs: Ms.optional() }).optional(),
+  /** `backups.every`, `backups.retention` and `backups.accept` of the project, if the user's own job makes backups. */
+  backups: z
+    .strictObject({
+      everyMs: Ms.optional(),
+      retentionMs: Ms.optional(),
+      accept: z.record(z.string(), z.string().optional()).optional(),
+    })
+    .optional(),
   site: Site.optional(),
   /** All differences from the user's configuration, Helm values, alert rules and Compose files. */
   replacements: list(Replacement).optional(),

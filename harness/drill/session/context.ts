@@ -96,6 +96,7 @@ function createSideEffects(setup: SessionSetup, probeRequests: ReadonlySet<strin
   const source = { cluster, events, probeRequests, hasOtherClients: hasOtherClients(setup) }
   return new SideEffects({
     ...setup,
+    ...source,
     read: () => readInventory(cluster, hasUserProcedures(plan) || plan.steps.some(isFunctionFault)),
     async readWrites(sinceMs, earlier) {
       const requests = await readUserRequests(source, sinceMs)

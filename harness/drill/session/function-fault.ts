@@ -27,7 +27,7 @@ export async function injectFunction(
   await faults.inject(incident.injects, { actions, lastCheck })
   const [healths] = await Promise.all([
     cluster.healths(),
-    checks.sideEffects?.attributeToFault(requests),
+    checks.sideEffects?.attributeToFault(requests, incident.title),
   ])
   // A function names no hosts, but a procedure has to know which nodes have failed.
   const failed = cluster.nodes.filter(

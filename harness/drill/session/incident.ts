@@ -109,6 +109,7 @@ async function endIncident(run: Run, step: number): Promise<void> {
     await waitUntilRecovered(run)
     await probe?.requireRecovery(current.quietSince)
     await stopProbe(session)
+    await checks.sideEffects?.reportUnrestored()
     faults.forget()
   })
   await runPeriod(run, { kind: 'after', step })

@@ -216,7 +216,8 @@ const EXERCISE = continueOnError([
     title: 'wait for the applications',
     phase: 'applications',
     when: ({ applications, isServed, isBodyDone }) => !!(applications && isServed && isBodyDone),
-    setup: ({ applications, signal }) => applications?.waitForRecovery(signal),
+    setup: ({ applications, clients, signal }) =>
+      applications?.waitForRecovery(signal, clients.servedSince),
   },
   { ends: [CREATE_SESSION, START_CLIENTS, CREATE_APPLICATIONS] },
 ])

@@ -31,7 +31,15 @@ export function judgeChecks(
     return { ...result, isInformational: outcome === 'not-checked' && isPreparation }
   })
   const facts = findChecks(events, 'fact').filter(({ outcome }) => outcome !== 'not-checked')
-  return [...postconditions, ...judgeSideEffects(events, hasStopped), ...facts.map(judgeCheck)]
+  // The changes of a procedure that has not done its job may be that failure, so none is allowed.
+  const hasHints = !hasStopped && !hasProcedureFailed(events)
+  const ofFacts = facts.map((check) => {
+    const { hint, outcome } = check
+    const result = judgeCheck(check)
+    if (hint === undefined || outcome !== 'missed' || !hasHints) return result
+    return { ...result, explanation: [...(result.explanation ?? []), hint] }
+  })
+  return [...postconditions, ...judgeSideEffects(events, hasHints), ...ofFacts]
 }
 
 function judgeCheck(check: CheckResult): ObjectiveResult {
@@ -46,10 +54,7 @@ function judgeCheck(check: CheckResult): ObjectiveResult {
 }
 
 /** Merges the side effects of all procedures into one result. The worst outcome wins. */
-function judgeSideEffects(
-  events: readonly Event[],
-  hasStopped: boolean,
-): readonly ObjectiveResult[] {
+function judgeSideEffects(events: readonly Event[], hasHints: boolean): readonly ObjectiveResult[] {
   const all = findChecks(events, 'side-effects')
   const missed = all.filter(({ outcome }) => outcome === 'missed')
   const worst = missed[0] ?? all.find(({ outcome }) => outcome === 'not-checked') ?? all[0]
@@ -61,12 +66,10 @@ function judgeSideEffects(
   }
   const measured = missed.map(({ saw }) => saw).join(', ')
   const [, ...details] = missed.map(explainCheck).flatMap(listSentences)
-  const hints =
-    hasStopped || hasProcedureFailed(events) ? [] : missed.flatMap(({ hint }) => hint ?? [])
+  const hints = hasHints ? missed.flatMap(({ hint }) => hint ?? []) : []
   return [{ ...result, measured, explanation: [...details, ...hints] }]
 }
 
-/** The changes of a procedure that has not done its job may be that failure, so none is allowed. */
 const hasProcedureFailed = (events: readonly Event[]): boolean =>
   findChecks(events, 'postcondition', 'missed').length > 0 ||
   findChecks(events, 'repair', 'missed').length > 0 ||
@@ -80,6 +83,9 @@ export function explainCheck(check: CheckResult): Explained {
     return { because: `the procedure ${procedure} had side effects`, explanation: [`it ${saw}`] }
   }
   if (outcome === 'not-checked') return { because: describeCaveat(toCaveat(check)) }
+  if (check.id === 'fault-undone') {
+    return { because: 'what the fault changed was not restored', explanation: [saw] }
+  }
   if (kind === 'postcondition') {
     const because = `the procedure ${procedure} did not do its job`
     return { because, explanation: [`expected that ${title}, but ${saw}`] }
@@ -87,19 +93,23 @@ export function explainCheck(check: CheckResult): Explained {
   return { because: `${title}: ${expected === 'yes' ? saw : `expected ${expected}, found ${saw}`}` }
 }
 
-/** Returns a caveat for each postcondition and each fact that was not checked. */
+/** Returns a caveat for each postcondition and each fact that was not checked, and for what a fault has left. */
 export function listCheckCaveats(events: readonly Event[]): readonly Caveat[] {
   const unchecked = [
     ...findChecks(events, 'postcondition', 'not-checked'),
     ...findChecks(events, 'fact', 'not-checked'),
   ]
   // A correct job may encrypt its backups, and may leave their deletion to a lifecycle rule.
-  return unchecked.map((check): Caveat => {
+  const caveats = unchecked.map((check): Caveat => {
     const { id, at, saw: why } = check
     if (id === 'retention') return { code: 'retention-not-checked', why }
     const isRestored = id === 'backup-stored' && ofType(events, 'restore').some((it) => it.at > at)
     return isRestored ? { code: 'backup-checked-by-restore', why } : toCaveat(check)
   })
+  const left = findChecks(events, 'fact').flatMap(
+    ({ id, detail }) => (id === 'fault-undone' && detail) || [],
+  )
+  return [...caveats, ...left.map((text): Caveat => ({ code: 'worked-around', text }))]
 }
 
 const toCaveat = ({ procedure, title, saw: why }: CheckResult): Caveat =>

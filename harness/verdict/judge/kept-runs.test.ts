@@ -15,6 +15,7 @@ const RUNS_AGAIN = 'the attempt has missed a time on a busy host, so a second at
  * got; those of the first version were converted. These are judged differently now, on purpose.
  */
 const DIFFERENT: Readonly<Record<string, readonly [Verdict['result'], why: string]>> = {
+  'backup-on-node': ['failed', 'a backup that is only on a node was only a caveat'],
   'application-restore': ['inconclusive', 'the record lacks the responses to its application'],
   'backup-job-broken-off': ['error', 'what the harness broke is no verdict on the cluster'],
   'bring-up': ['inconclusive', 'no data was read back'],

@@ -132,7 +132,6 @@ const EVENTS: EventRules<CommonEvent> = {
   probe: { error: () => NOT_RECORDED },
   'probe-wait': { error: () => NOT_RECORDED },
   'probe-timeout': {},
-  'not-restored': { items: () => [] },
   'step-begun': { ...names('procedure', 'origin'), title: hideUserTitle },
   replay: { commands: () => [] },
   step: {

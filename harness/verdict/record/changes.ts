@@ -1,3 +1,4 @@
+import { stringify } from 'yaml'
 import { z } from 'zod'
 
 /** The parts of a cluster that are checked for side effects, with the noun for one item. */
@@ -43,6 +44,21 @@ export function covers(rule: string, { verb, part, name }: Change): boolean {
   const [, ruleVerb, rulePart, pattern = '*'] = CHANGE_RULE.exec(rule) ?? []
   return ruleVerb === verb && rulePart === part && matchesPattern(pattern, name)
 }
+
+/** Returns the advice to declare some changes. @param owner a procedure or an incident */
+export function adviseOnChanges(owner: string | undefined, changes: readonly Change[]): string {
+  const rules = [...new Set(changes.map(formatChangeRule))].map((rule) => JSON.stringify(rule))
+  // The name of a page's section may have a colon, which YAML accepts only in quotes.
+  const key = stringify(owner, { lineWidth: 0 }).trim()
+  return `If that is intended, add this entry to runbook.side-effects in the project file: ${key}: [${rules.join(', ')}]`
+}
+
+/** Whether the changed item is named differently in each run, so that no rule can name it. */
+const hasRandomName = ({ verb, part }: Change): boolean =>
+  part === 'backups' || part === 'root-tokens' || (part === 'kms-keys' && verb === 'adds')
+
+const formatChangeRule = (change: Change): string =>
+  `${change.verb} ${change.part}${hasRandomName(change) ? '' : ` ${change.name}`}`
 
 /** Whether a whole name matches a pattern, in which `*` stands for any text. */
 export const matchesPattern = (pattern: string, name: string): boolean =>

@@ -42,6 +42,25 @@ const dropRoutes = (plan: z.infer<typeof PlanWithRoutes>) => ({
 /** This event repeats what the steps of the procedure show. */
 const RepairAttempted = z.looseObject({ type: z.literal('repair-attempted') })
 
+/** This event named what a function had removed, and what was not back after the repair. */
+const NotRestored = z.strictObject({
+  type: z.literal('not-restored'),
+  at: z.number(),
+  items: z.array(z.string()),
+  isDifferent: z.literal(true).optional(),
+})
+
+/** An item was also different if it had only a new ID or another layout, so that is only a doubt. */
+function toRestoredCheck({ at, items, isDifferent }: z.infer<typeof NotRestored>) {
+  if (isDifferent) {
+    const text = `these items may have come back with other settings: ${items.join(', ')}`
+    return { type: 'doubt', at, kind: 'not-tested', text }
+  }
+  const saw = items.map((item) => `${item} is missing`).join(', ')
+  const about = { kind: 'fact', id: 'fault-undone', title: 'Changes of the fault' }
+  return { type: 'check', at, ...about, outcome: 'missed', saw }
+}
+
 const ProofWithDisasters = z.looseObject({
   name: z.string(),
   objectives: z.array(z.looseObject({})),
@@ -95,6 +114,7 @@ const MIGRATIONS = [
   defineMigration('plan.json', PlanWithRoutes, dropRoutes),
   defineMigration('events.jsonl', RepairAttempted, () => undefined),
   defineMigration('audit.json', ManifestWithEquivalents, addGeneralLimits),
+  defineMigration('events.jsonl', NotRestored, toRestoredCheck),
 ]
 
 /** Settings that were no part of a failure's ID, and those of which only the presence was. */

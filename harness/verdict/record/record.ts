@@ -290,11 +290,6 @@ export const CommonEvent = z.discriminatedUnion('type', [
   event('probe-wait', { step: z.int(), error: z.string(), withinMs: Ms }),
   /** The probe has not passed for the hold time, although the run has waited for it since `from`. */
   event('probe-timeout', { step: z.int(), from: Ms }),
-  /**
-   * A function has removed these items as its fault, and they are still missing after the repair.
-   * With `isDifferent`, they are back with other settings or values.
-   */
-  event('not-restored', { items: list(z.string()), isDifferent: z.literal(true).optional() }),
   /** A step of a procedure begins. Only the live report reads this event. */
   event('step-begun', {
     ...PerformedStep.pick({ procedure: true, origin: true, number: true, title: true }).shape,

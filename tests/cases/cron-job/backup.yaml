@@ -17,6 +17,7 @@ spec:
               command: [bash, -ec]
               args:
                 - |
+                  vault token renew > /dev/null
                   vault operator raft snapshot save /tmp/raft.snap
                   gzip -t < /tmp/raft.snap
                   aws s3 cp /tmp/raft.snap s3://example-vault-backups/raft-`date +%s`.snap

@@ -1,4 +1,4 @@
-about: A backup job renews its periodic token at each run.
+about: A backup job renews its periodic token at each run, which is too late.
 runs:
   - name: own
     edits:
@@ -8,5 +8,7 @@ runs:
           "./backup.sh, token: { policy: backup.hcl, period: 30min } }",
         ]
     command: run runbook:backup
-    result: passed
+    result: failed
+    fails-with: [{ check: token-expires }]
+    only: true
     prints: ["expires in 30 min, before the next backup renews it"]

@@ -1,5 +1,4 @@
-import { stringify } from 'yaml'
-import { type Change, PARTS, type Part } from '../../../verdict/record/changes.ts'
+import { adviseOnChanges, type Change, PARTS, type Part } from '../../../verdict/record/changes.ts'
 import type { EventBody } from '../../../verdict/record/record.ts'
 
 /** What differs after some procedures, and which parts could not be compared. */
@@ -17,11 +16,7 @@ export function checkSideEffects({ procedures, changes, unread }: InventoryDiff)
   const texts = { title: 'Side effects of procedures', procedure, detail: describeAll(job) }
   const about = { type: 'check', kind: 'side-effects', ...texts } as const
   if (unintended) {
-    const rules = [...new Set(unintended.map(formatChangeRule))].map((rule) => JSON.stringify(rule))
-    // The name of a page's section may have a colon, which YAML accepts only in quotes.
-    const key = stringify(procedures.at(-1), { lineWidth: 0 }).trim()
-    const entry = `${key}: [${rules.join(', ')}]`
-    const hint = `If that is intended, add this entry to runbook.side-effects in the project file: ${entry}`
+    const hint = adviseOnChanges(procedures.at(-1), unintended)
     return { ...about, outcome: 'missed', saw: describeAll(unintended), hint }
   }
   if (unread[0]) {
@@ -32,13 +27,6 @@ export function checkSideEffects({ procedures, changes, unread }: InventoryDiff)
   const saw = declared && `declared in runbook.side-effects: ${procedure} ${describeAll(declared)}`
   return { ...about, outcome: 'met', saw: saw ?? '' }
 }
-
-/** Whether the changed item is named differently in each run, so that no rule can name it. */
-const hasRandomName = ({ verb, part }: Change): boolean =>
-  part === 'backups' || part === 'root-tokens' || (part === 'kms-keys' && verb === 'adds')
-
-const formatChangeRule = (change: Change): string =>
-  `${change.verb} ${change.part}${hasRandomName(change) ? '' : ` ${change.name}`}`
 
 const PAST = { adds: 'added', changes: 'changed', removes: 'removed' } as const
 

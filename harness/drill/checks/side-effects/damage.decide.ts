@@ -1,7 +1,7 @@
 /** What a fault that is a function has changed. A procedure may change the same items again. */
 
-import { isDeepStrictEqual } from 'node:util'
-import { type Change, PARTS, type Part } from '../../../verdict/record/changes.ts'
+import type { Change, Part } from '../../../verdict/record/changes.ts'
+import { listFolders } from '../../judge/restored.ts'
 import type { Items } from './inventory.decide.ts'
 import type { Reading } from './inventory.ts'
 
@@ -34,40 +34,36 @@ export function isDamaged({ changes, requests }: Damage, { part, name }: Change)
   return written.includes(name) || removed.some((folder) => `${name}/`.startsWith(folder))
 }
 
-/** Returns the API path below which a mount, a role or a key has its settings. */
-function listFolders({ part, name }: Change): readonly string[] {
-  if (part === 'secrets-engines') return [name]
-  if (part === 'auth-methods') return [`auth/${name}`]
-  return part === 'entries' ? [`${name}/`] : []
-}
-
-/** An item that a function has removed, with the inventory from before the fault. */
-export type Removal = Pick<Change, 'part' | 'name'> & { readonly before: Reading | undefined }
-
 /** Returns a part of an inventory, with the hash of each secret. Unset if the part was unreadable. */
 export const selectPart = (reading: Reading | undefined, part: Part): Items | undefined =>
   part === 'secrets' ? reading?.values : reading?.items[part]
 
-/**
- * Names the removed items that an inventory still lacks, and those that it has with other settings,
- * such as `the policy shop`. An item of an unreadable part is in neither list.
- */
-export function compareRemoved(removed: readonly Removal[], reading: Reading) {
-  const missing = new Set<string>()
-  const different = new Set<string>()
-  for (const removal of removed) {
-    const { part, name } = removal
-    const items = selectPart(reading, part)
-    if (items === undefined) continue
-    if (items[name] === undefined) missing.add(`the ${PARTS[part]} ${name}`)
-    else if (isDifferent(removal, reading)) different.add(`the ${PARTS[part]} ${name}`)
-  }
-  return { missing: [...missing], different: [...different] }
+/** Whether an inventory has a part, or the values that stand for the part `settings`. */
+export const hasPart = (reading: Reading, part: Part): boolean =>
+  (part === 'settings' ? reading.settings : selectPart(reading, part)) !== undefined
+
+/** Vault or AWS sets these fields. A new peer becomes a voter by itself. */
+const GENERATED: Partial<Record<Part, string>> = {
+  'audit-devices': 'accessor',
+  'secrets-engines': 'accessor',
+  'auth-methods': 'accessor',
+  'raft-peers': 'voter',
+  'key-shares': 'version',
 }
 
-function isDifferent({ part, name, before }: Removal, reading: Reading): boolean {
-  const [was, is] = [before, reading].map((each) => selectPart(each, part)?.[name])
-  // An entry, such as a role, has only its name in the inventory. Its value is among the settings.
-  const changed = part === 'entries' ? findChangedSettings(before?.settings, reading.settings) : []
-  return !isDeepStrictEqual(was, is) || changed.some((each) => each.name === name)
+/** Returns what an operator can set of an item, or `undefined` if the inventory lacks it. */
+export function selectSettings(reading: Reading, { part, name }: Pick<Change, 'part' | 'name'>) {
+  if (part === 'settings') return reading.settings?.[name]
+  const item = selectPart(reading, part)?.[name]
+  // A KV mount without a version has version 1.
+  const isSet = ([key, value]: [string, unknown]) =>
+    key !== GENERATED[part] && !(key === 'version' && value === '1')
+  return item && Object.fromEntries(Object.entries(item).filter(isSet))
 }
+
+/** Whether one of these requests writes or deletes a secret or a setting. */
+export const isWrittenBy = (requests: Iterable<string>, { name }: Change): boolean =>
+  [...requests].some((request) => {
+    const [, path] = /^(?:write|delete) (.*)/.exec(request) ?? []
+    return path === name || path?.replace(/\/(data|metadata|delete|destroy)\//, '/') === name
+  })

@@ -2,6 +2,7 @@ import { hash, randomUUID } from 'node:crypto'
 import type { AliasListEntry, KeyMetadata } from '@aws-sdk/client-kms'
 import type { SecretListEntry } from '@aws-sdk/client-secrets-manager'
 import { KEY_SHARES_SECRET } from '../../../cluster/aws/aws.ts'
+import { canonicalPolicy } from '../../../cluster/vault/canonical.ts'
 import type { Health } from '../../../cluster/vault/health.ts'
 import { BUILT_IN_ENGINE, type MountTable } from '../../../cluster/vault/mounts.ts'
 import { NotYet } from '../../../lib/until.ts'
@@ -29,7 +30,7 @@ export function mounts(listed: MountTable | null): Items {
 
 /** A policy is compared by its hash, so that its text never reaches a record. */
 export const policy = (text: string) => ({
-  'hash of text': hash('sha256', text.trim()).slice(0, 12),
+  'hash of text': hash('sha256', canonicalPolicy(text)).slice(0, 12),
 })
 
 const SALT = randomUUID()

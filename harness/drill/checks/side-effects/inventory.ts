@@ -15,6 +15,7 @@ import {
   type VaultApi,
   VaultError,
 } from '../../../cluster/vault/api.ts'
+import { canonicalSetting } from '../../../cluster/vault/canonical.ts'
 import { listMounts } from '../../../cluster/vault/mounts.ts'
 import { getErrorMessage, isBug } from '../../../lib/error-message.ts'
 import { type Change, Part } from '../../../verdict/record/changes.ts'
@@ -125,7 +126,9 @@ async function hashSetting(api: VaultApi, path: string): Promise<string | undefi
     // A quota hides the value, so it must equal no other.
     return error.status === 429 ? { data: randomUUID() } : undefined
   })
-  return response?.data ? decide.secret(response.data)['hash of value'] : undefined
+  return response?.data
+    ? decide.secret(canonicalSetting(response.data))['hash of value']
+    : undefined
 }
 
 /**

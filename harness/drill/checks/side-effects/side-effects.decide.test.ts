@@ -353,34 +353,49 @@ const withRole = (hash: string): Reading => ({
   ...inventoryOf({ entries: { 'auth/approle/role/a': {} } }),
   settings: { 'auth/approle/role/a': hash },
 })
-const MISSING = { items: ['the policy a'] }
+const withMountOf = (accessor: string) => inventoryOf({ 'auth-methods': { 'a/': { accessor } } })
+const MISSING = 'missed: the policy a is missing'
 
 test.each([
-  ['is missing', [withPolicy, empty, empty], [MISSING]],
-  ['is back', [withPolicy, empty, withPolicy], []],
+  ['is missing', [withPolicy, empty, empty], MISSING],
+  ['is back', [withPolicy, empty, withPolicy], 'met: undone'],
   [
     'is back with other rules',
     [withPolicy, empty, withOtherPolicy],
-    [{ ...MISSING, isDifferent: true }],
+    'missed: the policy a is not as',
   ],
-  ['is a role, and is back', [withRole('one'), empty, withRole('one')], []],
+  ['is back with a new accessor', [withMountOf('one'), empty, withMountOf('two')], 'met: undone'],
+  ['is a role, and is back', [withRole('one'), empty, withRole('one')], 'met: undone'],
   [
     'is a role, and is back with other policies',
-    [withRole('one'), empty, withRole('two')],
-    [{ items: ['the entry auth/approle/role/a'], isDifferent: true }],
+    [withRole('one'), { ...empty, settings: {} }, withRole('two')],
+    'missed: the setting auth/approle/role/a is not as',
   ],
-  ['can be read only at the end of the run', [withPolicy, empty, denied, empty], [MISSING]],
+  ['can be read only at the end of the run', [withPolicy, empty, denied, empty], MISSING],
+  ['can never be read', [withPolicy, empty, denied, denied], 'it is unknown whether'],
   [
     'is a secret, and is back with another value',
     [withSecret(v1), withSecret(undefined), withSecret(v2)],
-    [{ items: [expect.stringContaining('the secret')], isDifferent: true }],
+    'missed: the secret',
   ],
 ])('after the repair, an item that a function has removed %s', async (_, readings, wanted) => {
-  const { effects, all, recorded } = start(readings)
+  const { effects, all, add } = start(readings)
   await effects.sample()
   await effects.attributeToFault([])
+  add({ type: 'period', kind: 'repair', step: 1 })
   await effects.reportUnrestored()
-  await effects.conclude(signal, true)
+  await effects.conclude(signal, false)
+  const texts = all.flatMap((event) => {
+    if (event.type === 'doubt') return event.text
+    return event.type === 'check' ? `${event.outcome}: ${event.saw}` : []
+  })
+  expect(texts).toEqual([expect.stringContaining(wanted)])
+})
+
+test('a run that ends before the repair does not judge what the function has removed', async () => {
+  const { effects, recorded } = start([withPolicy, empty, empty])
+  await effects.sample()
+  await effects.attributeToFault([])
+  await effects.conclude(signal, false)
   expect(recorded()).toEqual([])
-  expect(all.map(({ type, at, ...rest }) => rest)).toEqual(wanted)
 })

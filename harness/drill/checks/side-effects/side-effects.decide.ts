@@ -6,15 +6,17 @@ import { PROCEDURES } from '../../../runbook/procedure-table.ts'
 import { type Change, type ChangeRule, covers, type Part } from '../../../verdict/record/changes.ts'
 import { ofType } from '../../../verdict/record/find-events.ts'
 import type { Event, EventBody } from '../../../verdict/record/record.ts'
+import { checkRestored } from '../../judge/restored.ts'
 import type { Plan } from '../../record/plan.ts'
 import { checkSideEffects } from './changes.decide.ts'
 import {
-  compareRemoved,
   type Damage,
   findChangedSettings,
+  hasPart,
   isDamaged,
-  type Removal,
+  isWrittenBy,
   selectPart,
+  selectSettings,
 } from './damage.decide.ts'
 import type { Items } from './inventory.decide.ts'
 import { IN_SNAPSHOT, READ_PARTS, type Reading } from './inventory.ts'
@@ -22,10 +24,26 @@ import { IN_SNAPSHOT, READ_PARTS, type Reading } from './inventory.ts'
 /** Procedures that have run since a part was last compared, and when the first one began. */
 type Window = { readonly from: number; readonly procedures: Set<string> }
 
+/** What the function of an incident has changed, until it is known whether that is back. */
+type Touched = {
+  readonly incident: string
+  readonly changes: readonly Change[]
+  readonly before: TimedReading
+  readonly afterFault: Reading
+  /** The procedures since the fault. */
+  readonly procedures: Set<string>
+}
+
+type TimedReading = Reading & { readonly at: number }
+
 type Parts = {
   readonly plan: Pick<Plan, 'sideEffects'>
   readonly events: { all: readonly Event[]; clock: { now(): number }; add(event: EventBody): void }
   readonly read: () => Promise<Reading>
+  /** The names of the probes' requests. */
+  readonly probeRequests?: Iterable<string>
+  /** Whether applications or the user's k6 script may write secrets. */
+  readonly hasOtherClients?: boolean
   /** Finds the lasting changes that the user's procedures have written since a time of the run. */
   readonly readWrites: (sinceMs: number, earlier: readonly Reading[]) => Promise<readonly Change[]>
 }
@@ -45,15 +63,14 @@ const NEW_DATA: readonly ChangeRule[] = ['adds secrets', 'adds entries']
 export class SideEffects {
   readonly #parts: Parts
   readonly #events: Parts['events']
-  readonly #readings: (Reading & { readonly at: number })[] = []
+  readonly #readings: TimedReading[] = []
   readonly #baseline: Partial<Record<Part, Items>> = {}
   readonly #windows = new Map<Part, Window>()
   #writes: Window | undefined
   readonly #excluded = [...NEW_DATA]
   /** What the functions of the incidents since the last complete comparison have changed. */
   #damages: readonly Damage[] = []
-  /** What functions have removed, and what is not yet reported. */
-  #removed: readonly Removal[] = []
+  #touched: readonly Touched[] = []
   /** The secrets that a procedure has created, such as a heartbeat, with the value that it left. */
   readonly #created = new Map<string, unknown>()
 
@@ -79,8 +96,9 @@ export class SideEffects {
   /**
    * Attributes all changes since the last sample to a fault that is a function.
    * @param requests the names of the requests that the function has sent
+   * @param incident the name by which a rule accepts what is not restored
    */
-  async attributeToFault(requests: Iterable<string>): Promise<void> {
+  async attributeToFault(requests: Iterable<string>, incident = ''): Promise<void> {
     const before = this.#readings.at(-1)
     const after = await this.#read()
     const changes = [...findChangedSettings(before?.settings, after.settings)]
@@ -91,26 +109,47 @@ export class SideEffects {
       else unread.push(part)
     }
     this.#damages = [...this.#damages, { changes, requests: [...requests], unread }]
-    const removed = changes
-      .filter(({ verb }) => verb === 'removes')
-      .map(({ part, name }) => ({ part, name, before }))
-    this.#removed = [...this.#removed, ...removed]
+    const own = changes.filter((change) => this.#isByFunction(change, requests))
+    if (before === undefined || own.length === 0) return
+    const touched = { incident, changes: own, before, afterFault: after }
+    this.#touched = [...this.#touched, { ...touched, procedures: new Set() }]
+  }
+
+  /** A built-in fault has its own witness, and other clients write while a function runs. */
+  #isByFunction(change: Change, requests: Iterable<string>): boolean {
+    const { probeRequests = [], hasOtherClients } = this.#parts
+    if (this.#excluded.some((rule) => covers(rule, change))) return false
+    if (isWrittenBy(probeRequests, change)) return false
+    return !(hasOtherClients && covers('changes secrets', change)) || isWrittenBy(requests, change)
   }
 
   /**
-   * Records what functions have removed, and what a repair has not brought back as it was. Call it
-   * before the healing, which may bring the items back. Unreadable parts wait for {@link conclude}.
+   * Records whether what functions have changed is back. After a repair, call it before the healing,
+   * which may bring the items back. If a part is unreadable, a later call or {@link conclude} does it.
    */
   async reportUnrestored(): Promise<void> {
-    if (this.#removed.length > 0) this.#recordUnrestored(await this.#read())
+    if (this.#touched.length > 0) this.#recordRestored(await this.#read())
   }
 
-  #recordUnrestored(inventory: Reading): void {
-    const { missing, different } = compareRemoved(this.#removed, inventory)
-    if (missing.length > 0) this.#events.add({ type: 'not-restored', items: missing })
-    if (different.length > 0)
-      this.#events.add({ type: 'not-restored', items: different, isDifferent: true })
-    this.#removed = this.#removed.filter(({ part }) => selectPart(inventory, part) === undefined)
+  #recordRestored(inventory: Reading): void {
+    const { readable = [], unreadable = [] } = Object.groupBy(this.#touched, ({ changes }) =>
+      changes.every(({ part }) => hasPart(inventory, part)) ? 'readable' : 'unreadable',
+    )
+    this.#touched = unreadable
+    for (const { incident, changes, before, afterFault, procedures } of readable) {
+      const snapshots = this.#findSnapshotReadings(before.at, () => true)
+      const items = changes.map((change) => ({
+        ...change,
+        before: selectSettings(before, change),
+        afterFault: selectSettings(afterFault, change),
+        now: selectSettings(inventory, change),
+        inSnapshots: snapshots
+          .filter((reading) => hasPart(reading, change.part) && isInSnapshot(change.part))
+          .map((reading) => selectSettings(reading, change)),
+      }))
+      const aftermath = { incident, procedures: [...procedures], items }
+      this.#events.add({ type: 'check', ...checkRestored(aftermath, this.#parts.plan.sideEffects) })
+    }
   }
 
   /** Attributes all changes from now until the next comparison to this procedure. */
@@ -119,6 +158,7 @@ export class SideEffects {
     const from = this.#events.clock.now()
     this.#writes ??= { from, procedures: new Set() }
     this.#writes.procedures.add(procedure)
+    for (const { procedures } of this.#touched) procedures.add(procedure)
     for (const part of READ_PARTS) {
       const window = this.#windows.get(part) ?? { from, procedures: new Set() }
       this.#windows.set(part, window)
@@ -145,11 +185,21 @@ export class SideEffects {
    * @param isServed if `false`, the cluster is broken, so failed reads are not retried
    */
   async conclude(signal: AbortSignal, isServed: boolean): Promise<void> {
-    if (this.#windows.size === 0 && this.#writes === undefined && this.#removed.length === 0) return
+    if (this.#windows.size === 0 && this.#writes === undefined && this.#touched.length === 0) return
     const inventory = await this.#readWithin(isServed ? READABLE_WITHIN_MS : 0, signal)
     await this.#compareWrites(true)
     this.#record([...this.#windows.keys()], inventory)
-    this.#recordUnrestored(inventory)
+    // A run that has ended before its repair says nothing about that repair.
+    const repairs = ofType(this.#events.all, 'period').filter(
+      ({ kind }) => kind === 'repair' || kind === 'hold',
+    )
+    this.#touched = this.#touched.filter(({ before }) => repairs.some(({ at }) => at > before.at))
+    this.#recordRestored(inventory)
+    for (const { incident } of this.#touched.slice(0, 1)) {
+      const text = `it is unknown whether the changes of "${incident}" were undone`
+      const explanation = Object.values(inventory.unread).slice(0, 1)
+      this.#events.add({ type: 'doubt', kind: 'not-tested', text, explanation })
+    }
   }
 
   /** Records the lasting writes. If they cannot be read, only the last attempt records that. */
@@ -263,11 +313,17 @@ export class SideEffects {
       .map((change) => (part === 'kms-keys' ? this.#withAlias(change) : change))
   }
 
-  /** Returns the readings just before and after each snapshot that the procedures have restored. */
+  /** Returns the states of a part in each snapshot that the procedures have restored. */
   #findSnapshotStates(part: Part): readonly Items[] {
-    if (!(part in IN_SNAPSHOT)) return []
+    if (!isInSnapshot(part)) return []
     const { from = 0 } = this.#windows.get(part) ?? {}
-    const earlier = this.#readings.filter(({ at, items }) => at <= from && items[part])
+    const readings = this.#findSnapshotReadings(from, ({ items }) => items[part] !== undefined)
+    return readings.map(({ items }) => items[part] as Items)
+  }
+
+  /** Returns the readings just before and after each snapshot that was restored since `from`. */
+  #findSnapshotReadings(from: number, isUsable: (reading: Reading) => boolean): readonly Reading[] {
+    const earlier = this.#readings.filter((reading) => reading.at <= from && isUsable(reading))
     const restores = ofType(this.#events.all, 'restore').filter(({ at }) => at >= from)
     return ofType(this.#events.all, 'snapshot')
       .filter(({ sha256 }) => restores.some((restore) => restore.sha256 === sha256))
@@ -275,8 +331,7 @@ export class SideEffects {
         earlier.findLast(({ at }) => at <= to),
         earlier.find(({ at }) => at > to),
       ])
-      .map((reading) => reading?.items[part])
-      .filter((items) => items !== undefined)
+      .filter((reading) => reading !== undefined)
   }
 
   /** Replaces the ID of a KMS key with its alias, for readability. */
@@ -293,6 +348,8 @@ export class SideEffects {
     return isCovered((procedure) => this.#parts.plan.sideEffects?.[procedure]) ? 'declared' : 'no'
   }
 }
+
+const isInSnapshot = (part: Part): boolean => part in IN_SNAPSHOT || part === 'settings'
 
 /**
  * Returns a change for each item that differs from all baselines.
