@@ -1,7 +1,7 @@
 // After hashicorp/vault #11983.
 import { incident, noOutage, rto, runbook, scenario } from 'vault-drill'
 
-const node = 'vault-3'
+const node = 'vault-1' // The first node is a standby when a scenario begins.
 
 export default scenario('Only vault.db is moved away, and the node cannot come back', {
   steps: [

@@ -1,6 +1,11 @@
-import { ignoreTimeout, NotYet, until } from '../lib/until.ts'
+import { ignoreTimeout, NotYet, pause, until } from '../lib/until.ts'
 import type { Cluster } from './cluster.ts'
-import { waitUntilLeaderIsKnown, waitUntilNodeServes, withLastLines } from './form-cluster.ts'
+import {
+  waitUntilClusterServes,
+  waitUntilLeaderIsKnown,
+  waitUntilNodeServes,
+  withLastLines,
+} from './form-cluster.ts'
 import { explainStoppedServers } from './stopped-servers.ts'
 
 /**
@@ -8,6 +13,38 @@ import { explainStoppedServers } from './stopped-servers.ts'
  * that. It is always the same one, so that a fault that names a node has the same effect in each run.
  */
 export const chooseFirstLeader = (nodes: readonly string[]): string => nodes[1] ?? nodes[0] ?? ''
+
+/** Whether a procedure that knows only the first node would reach the leader, although there are others. */
+export const isLedByFirstNode = (nodes: readonly string[], leader: string): boolean =>
+  nodes.length > 1 && leader === nodes[0]
+
+/**
+ * Moves the leadership of a used cluster if its first node has it, as after each restore. Any other
+ * leader stays, because a handover takes seconds. Call it only while no scenario uses the cluster.
+ * @param resign makes a server give up the leadership, by a restart or a step-down
+ */
+export async function relieveFirstNode(
+  cluster: Cluster,
+  resign: (node: string) => Promise<void>,
+): Promise<void> {
+  const leader = await cluster.waitForLeader()
+  if (!isLedByFirstNode(cluster.nodes, leader)) return
+  await handOver(cluster, leader, resign, undefined)
+  await waitUntilClusterServes(cluster, undefined)
+}
+
+/** For this time after its step-down, a server cannot shut down, and refuses to lead. */
+const STEP_DOWN_PAUSE_MS = 10_000
+
+/** Unlike a restart, this does not begin a new period of tripled timeouts. */
+export async function stepDown(
+  cluster: Cluster,
+  node: string,
+  signal?: AbortSignal,
+): Promise<void> {
+  await cluster.vault(node).call('POST', 'sys/step-down', { signal })
+  await pause(STEP_DOWN_PAUSE_MS, signal)
+}
 
 /** A handover can fail on a busy host. Any node may then win the election. */
 const MAX_HANDOVERS = 5

@@ -1,4 +1,5 @@
 import { CLIENT_PATH, type Cluster } from '../../cluster/cluster.ts'
+import { isLedByFirstNode } from '../../cluster/hand-over.ts'
 import { checkNamespace } from '../../cluster/namespace.ts'
 import { recordReplicas } from '../../cluster/replicas.ts'
 import { inServingRegion } from '../../cluster/serving-region.ts'
@@ -250,6 +251,10 @@ async function takeCluster(run: DrillRun): Promise<void> {
   const leader = await cluster.waitForLeader(signal)
   const { chart } = cluster.data
   events.add({ type: 'cluster', nodes: cluster.nodes, leader, bootMs, usedBy, chart })
+  if (isLedByFirstNode(cluster.nodes, leader)) {
+    const text = `${leader} has won an election before the first step, so a procedure that knows only that node could pass`
+    events.add({ type: 'doubt', kind: 'doubt', text })
+  }
   await recordServers(cluster, events)
   run.endInterferenceWatch = await cluster.watch((text) =>
     events.add({ type: 'doubt', kind: 'interference', text }),

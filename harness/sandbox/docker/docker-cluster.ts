@@ -4,6 +4,7 @@ import { emptyBucket } from '../../cluster/aws/aws.ts'
 import type { Capabilities } from '../../cluster/cluster.ts'
 import type { Controls } from '../../cluster/controls.ts'
 import { getDataDisk } from '../../cluster/disks.ts'
+import { relieveFirstNode } from '../../cluster/hand-over.ts'
 import { createIptablesPartitions } from '../../cluster/iptables.ts'
 import { endTripledTimeouts } from '../../cluster/raft-timing.ts'
 import { listRegions, nameRegion, REGIONS, SECOND_REGION } from '../../cluster/regions.ts'
@@ -65,7 +66,7 @@ export class DockerCluster extends DockerStack {
     return new DockerCluster(this.docker, this.data, SECOND_REGION)
   }
 
-  /** Removes all shells and the backups. Returns false if the cluster is not reusable. */
+  /** Removes all shells and the backups, and lets another node than the first lead. */
   override async reset(): Promise<boolean> {
     const { dns, monitoring, options } = this.data
     // An alert, a DNS record or a database user of this scenario could affect the next one.
@@ -81,6 +82,7 @@ export class DockerCluster extends DockerStack {
       await this.container('operator').remove()
       await emptyBucket(this.data.awsUrl, this.names.bucket)
       await this.waitUntilHealthy({ withinMs: seconds(5) + this.electionSlackMs })
+      await relieveFirstNode(this, (node) => this.server(node).restart())
       await Promise.all([this.resetShells(), endTripledTimeouts(this)])
       return (await this.findLeftovers()).length === 0
     } catch {

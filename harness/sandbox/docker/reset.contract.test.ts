@@ -1,5 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { TUNED_CLUSTER } from '../../../tests/support/tuned-raft.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { NotYet, until } from '../../lib/until.ts'
 import { connectEngine } from '../engine/engine.ts'
 import { removeRun } from '../engine/sweep.ts'
 import { resolveImages } from '../images/images.ts'
@@ -7,7 +9,7 @@ import { startAnyCluster } from '../targets.ts'
 
 const run = `docker-reset-${process.pid}`
 
-test('a reset removes the processes and files on a node, and keeps its disk', async () => {
+test('a reset removes processes and files, keeps the disks, and relieves the first node', async () => {
   const engine = await connectEngine()
   onTestFinished(() => removeRun(engine.docker, run))
   const names = ['vault', 'localstack', 'toxiproxy', 'base', 'operator'] as const
@@ -26,9 +28,20 @@ test('a reset removes the processes and files on a node, and keeps its disk', as
   await onNode('touch /opt/left; setsid sleep 86400 > /dev/null 2>&1 &')
   expect(await listLeftovers()).toBe('/opt/left\n86400\n')
 
+  await until('the first node leads', () => electFirstNode(cluster), { withinMs: 120_000 })
+
   expect(await cluster.reset()).toBe(true)
+  expect(await cluster.waitForLeader()).toBe('vault-2')
   // A disk of limited size is a tmpfs, which is lost when no container mounts it.
   await cluster.server('vault-2').kill('SIGKILL')
   expect(await listLeftovers()).toBe('')
   expect(await onNode(`ls ${cluster.paths.data}`)).toContain('vault.db')
 })
+
+async function electFirstNode(cluster: Cluster): Promise<void> {
+  await cluster.waitUntilHealthy()
+  const leader = await cluster.waitForLeader()
+  if (leader === 'vault-1') return
+  await cluster.server(leader).restart()
+  throw new NotYet(`${leader} has led`)
+}

@@ -6,6 +6,7 @@
 import { emptyBucket } from '../../../cluster/aws/aws.ts'
 import { listVolume } from '../../../cluster/backup-store.ts'
 import { waitUntilClusterServes, waitUntilNodeServes } from '../../../cluster/form-cluster.ts'
+import { relieveFirstNode, stepDown } from '../../../cluster/hand-over.ts'
 import { endTripledTimeouts } from '../../../cluster/raft-timing.ts'
 import { seconds } from '../../../lib/time.ts'
 import { NotYet, until } from '../../../lib/until.ts'
@@ -39,6 +40,8 @@ export async function resetVault(cluster: KubernetesStack, installed: Inventory)
   ])
   if (!isClean) return false
   await waitUntilClusterServes(cluster, AbortSignal.timeout(seconds(30) + cluster.electionSlackMs))
+  // After a restart, the kubelet would back off at the pod's next crash.
+  await relieveFirstNode(cluster, (node) => stepDown(cluster, node))
   await endTripledTimeouts(cluster) // it also reads each server's timing while the logs have it
   await forgetHistory(cluster)
   cluster.touched.clear()

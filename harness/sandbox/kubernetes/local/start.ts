@@ -8,14 +8,14 @@ import {
   waitUntilClusterServes,
   withLastLines,
 } from '../../../cluster/form-cluster.ts'
-import { chooseFirstLeader, handOver } from '../../../cluster/hand-over.ts'
+import { chooseFirstLeader, handOver, stepDown } from '../../../cluster/hand-over.ts'
 import { prepareVault } from '../../../cluster/prepare-vault.ts'
 import { endTripledTimeouts } from '../../../cluster/raft-timing.ts'
 import { readAutopilot, type VaultApi } from '../../../cluster/vault/api.ts'
 import { promotesEarly } from '../../../cluster/vault/fast-raft.ts'
 import { allOrNone } from '../../../lib/all-or-none.ts'
 import { createAuthority } from '../../../lib/certificates.ts'
-import { NotYet, pause, until } from '../../../lib/until.ts'
+import { NotYet, until } from '../../../lib/until.ts'
 import { startAws } from '../../docker/start.ts'
 import { startTransit, storeTransitSecrets } from '../../docker/transit.ts'
 import type { Engine } from '../../engine/engine.ts'
@@ -119,15 +119,6 @@ async function chooseFounder(cluster: LocalCluster): Promise<string> {
     `/apis/apps/v1/namespaces/${namespace}/statefulsets/${helm.fullName}`,
   )
   return set?.spec.podManagementPolicy === 'Parallel' ? chooseFirstLeader(nodes) : (nodes[0] ?? '')
-}
-
-/** A server that has stepped down refuses to lead for this time, which would prolong a failover. */
-const STEP_DOWN_PAUSE_MS = 10_000
-
-/** Unlike a restart, this does not begin a new period of tripled timeouts. */
-async function stepDown(cluster: LocalCluster, node: string, signal: AbortSignal | undefined) {
-  await cluster.vault(node).call('POST', 'sys/step-down', { signal })
-  await pause(STEP_DOWN_PAUSE_MS, signal)
 }
 
 /** Loads the synthetic data into the whole cluster, since `retry_join` joins the pods at once. */
