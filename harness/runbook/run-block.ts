@@ -12,6 +12,8 @@ export type BlockResult = {
   readonly ran: BlockOutput
   /** Why the step has failed. */
   readonly why: string | undefined
+  /** The exit status of the command that has failed. */
+  readonly status?: number | undefined
   /** What may help against that failure. */
   readonly advice: readonly string[]
   /** The line of the procedure's file that has failed, if it is known. */
@@ -72,7 +74,8 @@ export async function runBlock(
         adviseMayFail({ ...failure, command: masked })
       const advice = [failure.isRetried ? RETRY_ADVICE : '', ofFailure].filter(Boolean)
       const why = `\`${command}\` ${ending}`
-      return { ...result(ran, why, `a command ${ending}`), advice, line, script: failure.script }
+      const { script, status } = failure
+      return { ...result(ran, why, `a command ${ending}`), advice, line, script, status }
     }
     const status = ran.exitCode || (exitCode ?? 0)
     const difference = findDifference(step.expected, { ...ran, exitCode: status })

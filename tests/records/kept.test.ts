@@ -13,6 +13,8 @@ const MISSING_EVENTS: Readonly<Record<string, string>> = {
   canary: 'a watch of a restore whose backup is older than the watch, with a canary',
   'backups-lost': 'the case kubernetes-restore/volume-destroyed',
   'cron-jobs': 'the case kubernetes-restore',
+  control: 'the case idle-repair',
+  'lease-lost': 'vault-drill run quorum-loss:disks-kept',
   'left-behind': 'a watch whose token is revoked',
 }
 

@@ -10,6 +10,7 @@ const PHASE_LABELS: Readonly<Record<Phase, string>> = {
   applications: 'waiting for the applications',
   'read-back': 'reading all secrets back',
   collect: 'collecting logs',
+  control: 'repeating the incident without its repair',
   end: 'judging',
 }
 

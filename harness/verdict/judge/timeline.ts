@@ -29,8 +29,8 @@ export function buildTimeline(
     leaders: listLeaderTerms(history),
     outages: [],
     steps: ofType(events, 'step').map((event) => {
-      const { type, at, line, why, excerpt, output, written, executed, substitutions, ...step } =
-        event
+      const { type, at, line, why, exitCode, ...shown } = event
+      const { excerpt, output, written, executed, substitutions, ...step } = shown
       return { ...step, manualMs: step.manualMs ?? 0 }
     }),
     restarts: ofType(events, 'restart').map(({ node, from, to }) => ({ node, from, to })),
@@ -50,7 +50,7 @@ function listPhases(events: readonly Event[]): Timeline['phases'] {
 }
 
 function listPeriods(events: readonly Event[]): Timeline['periods'] {
-  const last = events.at(-1)
+  const last = ofType(events, 'phase').find(({ name }) => name === 'control') ?? events.at(-1)
   if (last === undefined) return []
   const starts = ofType(events, 'period')
   return starts.map(({ kind, step, at }, i) => ({

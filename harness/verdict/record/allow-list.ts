@@ -132,6 +132,7 @@ const EVENTS: EventRules<CommonEvent> = {
   probe: { error: () => NOT_RECORDED },
   'probe-wait': { error: () => NOT_RECORDED },
   'probe-timeout': {},
+  control: { calls: { error: () => NOT_RECORDED }, problem: 'omit' },
   'step-begun': { ...names('procedure', 'origin'), title: hideUserTitle },
   replay: { commands: () => [] },
   step: {
@@ -150,6 +151,7 @@ const EVENTS: EventRules<CommonEvent> = {
   command: names('text'),
   'command-failed': names('text'),
   'sandbox-state': { faults: 'name', clusters: names('id', 'nodes') },
+  'lease-lost': names('node'),
   wait: {},
   overhead: {},
   waiting: { what: 'sentence' },

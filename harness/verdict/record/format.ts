@@ -18,6 +18,7 @@ export type Format = z.infer<typeof Format>
 export const LATER_CHECKS = {
   'stale-reads': { since: 3, what: 'whether only standbys served stale reads' },
   'raft-timing': { since: 3, what: 'the Raft timing of the servers at each fault' },
+  control: { since: 4, what: 'whether the damage of a function ends without its repair' },
 } as const satisfies Record<string, { readonly since: Format; readonly what: string }>
 
 export type LaterCheck = keyof typeof LATER_CHECKS

@@ -35,6 +35,7 @@ export const Phase = z.enum([
   'applications',
   'read-back',
   'collect',
+  'control',
   'end',
 ])
 export type Phase = z.infer<typeof Phase>
@@ -218,6 +219,9 @@ export type ThresholdResult = z.infer<typeof ThresholdResult>
 export const Program = z.strictObject({ name: z.string(), version: z.string(), source: z.string() })
 export type Program = z.infer<typeof Program>
 
+/** A call of a probe, from `from` to `at`. It has passed unless it has an `error`. */
+const ProbeCall = z.strictObject({ from: Ms, at: Ms, error: z.string().optional() })
+
 /** The events that any kind of run may record. */
 export const CommonEvent = z.discriminatedUnion('type', [
   /** The first line. It has the SHA-256 of `plan.json`, which reveals a later change of the plan. */
@@ -288,6 +292,16 @@ export const CommonEvent = z.discriminatedUnion('type', [
   event('probe', { step: z.int(), from: Ms, error: z.string().optional() }),
   /** The probe keeps failing with `error` after the repair, and the run waits up to `withinMs` for it. */
   event('probe-wait', { step: z.int(), error: z.string(), withinMs: Ms }),
+  /**
+   * The scenario was repeated on a new cluster up to the incident `step`, without its repair. The
+   * probe made these `calls` after the fault. `problem` says why that control did not get to its end.
+   */
+  event('control', {
+    step: z.int(),
+    issued: Ms.optional(),
+    calls: list(ProbeCall),
+    problem: list(z.string()).optional(),
+  }),
   /** The probe has not passed for the hold time, although the run has waited for it since `from`. */
   event('probe-timeout', { step: z.int(), from: Ms }),
   /** A step of a procedure begins. Only the live report reads this event. */
@@ -309,6 +323,8 @@ export const CommonEvent = z.discriminatedUnion('type', [
     ...PerformedStep.shape,
     /** The line of the procedure's file on which the step begins. */
     line: z.int().optional(),
+    /** The exit status with which the step has failed. */
+    exitCode: z.int().optional(),
     /** Why the step has failed. Further lines are advice. */
     why: z.string().optional(),
     /** The file and the numbered lines around a failure, with secrets masked. */
@@ -336,6 +352,8 @@ export const CommonEvent = z.discriminatedUnion('type', [
     voters: z.int().optional(),
     clusters: list(z.strictObject({ id: z.string(), nodes: list(z.string()) })).optional(),
   }),
+  /** The log of a leader says that it gave up at `from`, because no quorum had responded within its lease. */
+  event('lease-lost', { node: z.string(), from: Ms }),
   /** A fixed sleep in a scenario or procedure. */
   event('wait', Span.shape),
   /** A time in which vault-drill only prepared, checked or waited. The RPO leaves it out. */
