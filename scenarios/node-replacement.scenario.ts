@@ -1,7 +1,9 @@
 import {
   dataFileDamaged,
+  emptyNodeJoins,
   failover,
   hostDestroyed,
+  incident,
   noLostWrites,
   noOutage,
   repairTime,
@@ -15,8 +17,7 @@ const inTime = repairTime()
 export default {
   standby: scenario('A standby is lost with its disk, and replaced by a new host', {
     suites: ['nightly'],
-    fault: hostDestroyed('standby'),
-    repair,
+    steps: [emptyNodeJoins(), incident(hostDestroyed('standby'), { repair })],
     objectives: [noOutage(), inTime, noLostWrites()],
   }),
   'two-of-five': scenario('Two of five nodes are lost with their disks, and replaced', {

@@ -74,6 +74,16 @@ async function handOver(drill: Drill, avoid: ReadonlySet<string>): Promise<strin
   return cluster.waitForLeader()
 }
 
+/** A procedure that logs in first can generate a root token, but not after every token is lost. */
+const withoutToken = step('the key holders have no token', async ({ cluster, check }) => {
+  const anybody = cluster.vault(await cluster.waitForLeader()).withToken(undefined)
+  const title = 'the key holders can generate a root token without a token'
+  await check({ id: 'generate-root-without-token', title }, 'yes', async () => {
+    await anybody.call('GET', 'sys/generate-root/attempt')
+    return 'yes'
+  })
+})
+
 // The postcondition of each procedure says whether it has done its job.
 const routine = ROUTINE.map((procedure) => {
   // Two backups show whether a verification reads the right one.
@@ -92,6 +102,7 @@ const routine = ROUTINE.map((procedure) => {
       timeout: '8min',
       steps: [
         ...procedures.map((each) => runbook(each)),
+        ...(procedure === 'generate-root-token' ? [withoutToken] : []),
         ...(procedure === 'backup' ? [underOtherLeaders, backupRestores()] : []),
       ],
     }),

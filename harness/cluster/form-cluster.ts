@@ -151,6 +151,20 @@ export async function waitUntilNodeServes(
   await until(`${node} serves again`, serves, { ...wait, withinMs })
 }
 
+/** Tells an empty node to join a leader, as an operator would. The request is idempotent. */
+export async function requestJoin(
+  cluster: Cluster,
+  node: string,
+  leader: string,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const body = {
+    leader_api_addr: cluster.locatePeer(leader),
+    leader_ca_cert: cluster.endpoint(node).ca,
+  }
+  await cluster.vault(node).call('POST', 'sys/storage/raft/join', { body, signal })
+}
+
 /** Completes the join of a Shamir node by unsealing it. Retries, as early shares are ignored. */
 export async function unsealJoined(
   cluster: Cluster,

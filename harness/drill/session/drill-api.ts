@@ -42,6 +42,8 @@ type Internals = {
   /** Prepares the operator's host. */
   operator(): Promise<Operator>
   readonly startNewApplications: ActiveFaults['startNewApplications']
+  /** Records work that takes a node down and brings it back, so that it counts as no interference. */
+  recordRestart(node: string, work: () => Promise<void>): Promise<void>
   /** Returns the same drill with a new `vault`, which has the root token again. */
   withNewClient(): InternalDrill
 }
@@ -82,6 +84,7 @@ export function createDrill(
     inject: (...all) => faults.inject(all),
     heal: (options) => faults.heal(options),
     restart: (node) => restart(context, node),
+    recordRestart: (node, work) => recordRestart(context, node, work),
     startNewApplications: () => faults.startNewApplications(),
 
     runProcedure: (name, options) => procedures.run(name, options),
@@ -176,14 +179,21 @@ const requireSuccess =
     return result as NonNullable<T>
   }
 
-/** The restart is recorded, so that the judge does not take it for interference. */
-async function restart(context: Context, node: string): Promise<void> {
-  const { cluster, events, checks, obstacles, signal } = context
+function restart(context: Context, node: string): Promise<void> {
+  const { cluster, obstacles, signal } = context
+  const wait = { withinMs: minutes(1), signal, findObstacle: obstacles.ofRestart(node) }
+  return recordRestart(context, node, () => restartNode(cluster, node, wait))
+}
+
+async function recordRestart(
+  { events, checks }: Context,
+  node: string,
+  work: () => Promise<void>,
+): Promise<void> {
   await checks.settle()
   const from = events.clock.now()
   try {
-    const findObstacle = obstacles.ofRestart(node)
-    await restartNode(cluster, node, { withinMs: minutes(1), signal, findObstacle })
+    await work()
   } finally {
     events.add({ type: 'restart', node, from, to: events.clock.now() })
   }

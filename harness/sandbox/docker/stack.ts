@@ -511,6 +511,10 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     return hasTls ? { ...address, ca: this.data.authority.ca, servername: name } : address
   }
 
+  locatePeer(node: string): string {
+    return formatNodeAddress(node, this.names)
+  }
+
   /** Whether a host is cut off by a region outage. Always false with a single region. */
   async isPartitioned(netns: string): Promise<boolean> {
     if (this.data.dns === undefined) return false

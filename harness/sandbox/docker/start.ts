@@ -10,6 +10,7 @@ import {
 import { type ClusterData, resolveSiteNames } from '../../cluster/cluster.ts'
 import {
   initializeLeader,
+  requestJoin,
   unsealJoined,
   waitForNodeHealth,
   waitUntilClusterServes,
@@ -26,7 +27,6 @@ import { type Authority, createAuthority, issueCertificate } from '../../lib/cer
 import type { File } from '../../lib/files.ts'
 import type { Endpoint } from '../../lib/http.ts'
 import { NotYet, pause, until } from '../../lib/until.ts'
-import { formatNodeAddress } from '../../project/network.ts'
 import { type ClusterOptions, DEFAULT_HEALTH_CHECK } from '../../spec/cluster-options.ts'
 import {
   type ContainerSpec,
@@ -214,12 +214,8 @@ async function joinLeader(
   const isShamir = cluster.data.options.seal === 'shamir'
   // A restart skips the 5 s until the next auto-unseal retry, but would abort a large transfer.
   const isRestarted = !isShamir && cluster.loadMs === 0
-  const body = {
-    leader_api_addr: formatNodeAddress(leader, cluster.names),
-    leader_ca_cert: cluster.data.authority.ca,
-  }
   const join = async () => {
-    await api.call('POST', 'sys/storage/raft/join', { body, signal })
+    await requestJoin(cluster, node, leader, signal)
     if (!isRestarted) return
     // A node that restarts before it has the seal configuration can never join.
     const { n = 0 } = await api.call<{ n?: number }>('GET', 'sys/seal-status', { signal })

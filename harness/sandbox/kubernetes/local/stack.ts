@@ -57,6 +57,10 @@ export abstract class KubernetesStack extends SandboxStack<KubernetesClusterData
     await until(`the pod ${node} is deleted`, isGone, { withinMs, everyMs: 100 })
   }
 
+  locatePeer(node: string): string {
+    return `${this.endpoint(node).ca ? 'https' : 'http'}://${node}.${this.helm.fullName}-internal:8200`
+  }
+
   endpoint(name: string): Endpoint {
     const endpoint = this.data.endpoints[name]
     if (endpoint === undefined) throw new RangeError(`there is no "${name}" in this Kubernetes`)

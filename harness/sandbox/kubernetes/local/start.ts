@@ -2,6 +2,7 @@ import { findS3Port, listS3Hosts } from '../../../cluster/aws/aws.ts'
 import { resolveSiteNames } from '../../../cluster/cluster.ts'
 import {
   initializeLeader,
+  requestJoin,
   restartNode,
   unsealJoined,
   waitForNodeHealth,
@@ -203,9 +204,8 @@ async function promoteAtFirstTick(
 }
 
 /**
- * Joins a node explicitly, as an operator would, because the user's `retry_join` may be missing or
- * wrong. A later fault reveals that. The request is idempotent. It is retried, because with
- * `OrderedReady` a pod is created only after the earlier pods are unsealed.
+ * Joins a node explicitly, because the user's `retry_join` may be missing or wrong. The request is
+ * retried, because with `OrderedReady` a pod is created only after the earlier pods are unsealed.
  */
 async function joinByHand(
   cluster: LocalCluster,
@@ -213,10 +213,7 @@ async function joinByHand(
   founder: string,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const { ca } = cluster.endpoint(node)
-  const leader = `${founder}.${cluster.helm.fullName}-internal:8200`
-  const body = { leader_api_addr: `${ca ? 'https' : 'http'}://${leader}`, leader_ca_cert: ca }
-  const join = () => cluster.vault(node).call('POST', 'sys/storage/raft/join', { body, signal })
+  const join = () => requestJoin(cluster, node, founder, signal)
   const wait = { withinMs: 120_000, everyMs: 250, signal }
   await withLastLines(cluster, node, signal, () => until(`${node} joins`, join, wait))
 }
