@@ -1,10 +1,12 @@
 /** Injects a fault that is a function of the scenario. The probe of its incident is its witness. */
 
+import type { Cluster } from '../../cluster/cluster.ts'
 import { collectRequests } from '../../cluster/vault/api.ts'
 import { getErrorMessage, getErrorReason } from '../../lib/error-message.ts'
 import { seconds } from '../../lib/time.ts'
 import type { FunctionActions } from '../faults/function.ts'
 import type { Action, Incident } from '../scenario/steps.ts'
+import type { Prober } from '../traffic/prober.ts'
 import { runCode } from './drill-api.ts'
 import type { IncidentProbe } from './incident-probe.ts'
 import { ScenarioMistake } from './session.decide.ts'
@@ -25,14 +27,11 @@ export async function injectFunction(
   const requests = new Set<string>()
   const actions = bindActions(session, incident, requests)
   await faults.inject(incident.injects, { actions, lastCheck })
-  const [healths] = await Promise.all([
-    cluster.healths(),
+  // A function names no hosts, but a procedure has to know which nodes have failed.
+  const [failed] = await Promise.all([
+    listFailedNodes(cluster),
     checks.sideEffects?.attributeToFault(requests, incident.title),
   ])
-  // A function names no hosts, but a procedure has to know which nodes have failed.
-  const failed = cluster.nodes.filter(
-    (node) => !['leader', 'standby'].includes(healths.get(node) ?? ''),
-  )
   // A built-in fault that the function has injected may have hit a node that still responds.
   faults.targets = [...new Set([...faults.targets, ...failed])]
 }
@@ -56,10 +55,28 @@ function bindActions(session: Session, incident: Incident, requests: Set<string>
         throw new ScenarioMistake(incident, { ...details, ...failed }, error)
       })
     },
-    witness: () => [async () => prober.witness(since)],
+    witness: () => [() => witness(cluster, prober, since)],
     seenWithinMs: () => Math.max(seconds(30), lastsMs),
     ...(undo && { heal: () => runUndo(session, undo) }),
   }
+}
+
+/** A failover can be over after one call that has timed out. The lost node then confirms that call. */
+async function witness(cluster: Cluster, prober: Prober, since: number): Promise<string> {
+  try {
+    return prober.witness(since)
+  } catch (notYet) {
+    const error = prober.findFailure(since)
+    if (error === undefined || prober.passingSince === undefined) throw notYet
+    const [node] = await listFailedNodes(cluster)
+    if (node === undefined) throw notYet
+    return `the probe has failed, and ${node} does not serve: ${error}`
+  }
+}
+
+async function listFailedNodes(cluster: Cluster): Promise<readonly string[]> {
+  const healths = await cluster.healths()
+  return cluster.nodes.filter((node) => !['leader', 'standby'].includes(healths.get(node) ?? ''))
 }
 
 async function runUndo({ drill, faults, current }: Session, undo: Action['run']): Promise<void> {

@@ -4,8 +4,8 @@ import { ExplainedError } from '../../lib/explained-error.ts'
 import { Clock } from '../../lib/time.ts'
 import { Prober } from './prober.ts'
 
-function start(probe: () => unknown): Prober {
-  const events = { clock: new Clock(), add: () => {} }
+function start(probe: () => unknown, clock = new Clock()): Prober {
+  const events = { clock, add: () => {} }
   const redact = (text: string) => text.replace('hunter2', '…')
   const prober = new Prober({
     probe,
@@ -66,4 +66,27 @@ test.each([
 
 test('the hold time may end after the time limit', async () => {
   expect(await start(() => {}).waitUntilPassing(0, 600, 0)).toBe(true)
+})
+
+/** Each call passes, or fails after this many milliseconds on the run's clock. */
+test.each<[string, readonly (number | 'passes')[], RegExp]>([
+  ['no failure', ['passes', 'passes'], /still passes/],
+  ['one refusal', ['passes', 5, 'passes'], /^the probe fails/],
+  ['one timeout', ['passes', 2000, 'passes'], /stall of the host/],
+  ['timeouts between good calls', [2000, 'passes', 2000], /stall of the host/],
+  ['two timeouts in a row', ['passes', 2000, 2000], /^the probe fails/],
+])('the witness of a probe with %s', async (_, calls, said) => {
+  const last = Promise.withResolvers<void>()
+  const pending = [...calls]
+  let now = 0
+  const probe = () => {
+    const call = pending.shift() ?? 'passes'
+    if (pending.length === 0) last.resolve()
+    if (call !== 'passes') now += call
+    return call === 'passes'
+  }
+  const prober = start(probe, Object.assign(new Clock(), { now: () => now }))
+  await last.promise
+  await prober.stop()
+  expect(await Promise.try(() => prober.witness(0)).catch(String)).toMatch(said)
 })

@@ -4,6 +4,7 @@ import { formatMs } from '../../lib/time.ts'
 import { NotYet, pause, TimedOut } from '../../lib/until.ts'
 import { OutageTracker } from '../../verdict/availability/outages.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
+import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import { PROBE_EVERY_MS, PROBE_SCHEDULE, toProbeCall } from '../judge/probes.ts'
 import { findLostValue, findSignaledFailure, listPlacesWithValue } from './returned-value.ts'
 
@@ -19,7 +20,7 @@ type Options = {
   readonly signal: AbortSignal
 }
 
-type Call = { readonly from: number; readonly error: string | undefined }
+type Call = { readonly from: number; readonly at: number; readonly error: string | undefined }
 
 /**
  * Calls the probe of an incident until it is stopped, one call at a time. It only records;
@@ -74,11 +75,23 @@ export class Prober {
     this.#onFailure = onFailure
   }
 
-  /** Returns the evidence for a fault. @throws {NotYet} if no call since then has failed */
+  /**
+   * Returns the evidence for a fault. A stall of the host makes one call time out too, so a slow
+   * failure between good calls is none.
+   * @throws {NotYet} if no other call since then has failed
+   */
   witness(since: number): string {
-    const error = this.findFailure(since)
-    if (error === undefined) throw new NotYet('the probe still passes')
-    return `the probe fails: ${error}`
+    const calls = this.#calls.filter(({ from }) => from >= since)
+    const seen = calls.findLast((call, i) => {
+      const isRepeated = calls[i - 1]?.error !== undefined
+      return hasFailed(call) && (isRepeated || call.at - call.from < CLIENT_TIMEOUT_MS)
+    })
+    if (seen !== undefined) return `the probe fails: ${seen.error}`
+    throw new NotYet(
+      calls.some(hasFailed)
+        ? 'only single slow calls of the probe have failed, as in a stall of the host'
+        : 'the probe still passes',
+    )
   }
 
   /**
@@ -112,14 +125,16 @@ export class Prober {
   async #run(): Promise<void> {
     const { events, step, signal } = this.#options
     while (!this.#isStopped && !signal.aborted) {
-      const call = { from: events.clock.now(), error: await this.#callOnce() }
+      const from = events.clock.now()
+      const error = await this.#callOnce()
+      const call = { from, at: events.clock.now(), error }
       // An abort fails the probe's requests, which says nothing about the cluster.
       if (signal.aborted) return
       this.#calls.push(call)
-      events.add({ type: 'probe', step, ...call })
-      this.#outages.add(toProbeCall({ ...call, at: events.clock.now() }))
-      if (call.error !== undefined) this.#onFailure?.(call.from, call.error)
-      await pause(Math.max(1, call.from + PROBE_EVERY_MS - events.clock.now()))
+      events.add({ type: 'probe', step, from, error })
+      this.#outages.add(toProbeCall(call))
+      if (error !== undefined) this.#onFailure?.(from, error)
+      await pause(Math.max(1, from + PROBE_EVERY_MS - events.clock.now()))
     }
   }
 
