@@ -3,6 +3,7 @@ import { computeElectionSlackMs } from '../cluster/cluster.ts'
 import type { OperatorHost, Target } from '../cluster/target.ts'
 import { products } from '../cluster/vault/products.ts'
 import { describeFault } from '../drill/faults/fault.ts'
+import { hasControl } from '../drill/judge/controls.ts'
 import { describeSize } from '../drill/judge/user-inputs.ts'
 import { describeOperator, readProcedures } from '../drill/plan/procedures.ts'
 import { getProbeWaitMs } from '../drill/plan/quick.ts'
@@ -92,6 +93,9 @@ function describeScenarioStep(step: Step, i: number, plan: Plan): readonly strin
       ? [`   probe: must pass again within ${formatMs(getProbeWaitMs(step, plan))}`]
       : []),
     ...repair.map((part) => `   repair: ${describeAction(part)}`),
+    ...(repair.length > 0 && hasControl(plan, i + 1)
+      ? ['   control: after a pass, again on a new cluster, without the repair']
+      : []),
   ]
 }
 

@@ -11,7 +11,7 @@ export const ADVICE: readonly Advice[] = [
   {
     reasons: ['disturbed'],
     cause:
-      'A time limit was missed while the hypervisor or other programs took CPU time from the drill.',
+      'The hypervisor or other programs took CPU time from the drill, and a time limit was missed, or the cluster kept losing its leader.',
     action:
       'Run the scenario again when the host is less busy. If the host is busy every night, see docs/reference/noise.md.',
   },
@@ -66,6 +66,19 @@ export const ADVICE: readonly Advice[] = [
     cause: 'The drill could not confirm that a fault or a repair took effect.',
     action:
       'For your own fault: check that its "probe" fails after "inject", and passes after the repair. For a built-in fault: look in the logs of the nodes for an unplanned restart, and run only this scenario again.',
+  },
+  {
+    reasons: ['ends-by-itself'],
+    cause:
+      'In a control without the repair, the probe recovered as soon as it did with the repair.',
+    action:
+      'Check that the repair undoes what "inject" has done. If it does, make the damage last longer, for example with a longer lockout.',
+  },
+  {
+    reasons: ['no-control'],
+    cause: 'The drill could not repeat an incident on a new cluster, without its repair.',
+    action:
+      'Make the functions of the scenario repeatable: let a step create what they need, and reset their variables.',
   },
   {
     reasons: ['fault-ended'],

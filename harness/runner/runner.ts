@@ -60,7 +60,10 @@ export type TaskRun = {
  * Runs tasks in order, and passes their errors to `run.onError`.
  * @throws what `onError` throws, but only after all tear-downs have run
  */
-async function runTasks<State>(tasks: TaskList<State>, run: TaskRun & Partial<State>) {
+export async function runTasks<State>(
+  tasks: TaskList<State>,
+  run: TaskRun & NoInfer<Partial<State>>,
+): Promise<void> {
   const begun = new Set<Task<State>>()
   const attempt = async (task: Task<State>, part: 'setup' | 'teardown') => {
     try {

@@ -518,6 +518,8 @@ const IN_CASES: readonly (readonly [about: About, says: string, run: string])[] 
   ['not-repaired', 'add "await drill.served()" after the fault', 'advice/applied'],
   ['short-watch', 'give the incident a "lasts" that is as long as the limit', 'advice/applied'],
   ['no-witness', 'check that its "probe" fails after "inject"', 'own-incident/examples'],
+  ['ends-by-itself', 'the repair undoes what "inject" has done', 'idle-repair/corrected'],
+  ['no-control', 'let a step create what they need', 'idle-repair/corrected'],
   ['not-tested', 'such as a token or an unseal key, provide it', 'scenarios/manual-unseal'],
   ['check-proves-nothing', 'health check so that it reads a secret', 'logs-in-again/1'],
   ['refused-request', 'add the request to runbook.may-be-refused', 'script-fails/declared'],

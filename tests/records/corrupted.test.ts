@@ -3,8 +3,9 @@ import { checkReplicas } from '../../harness/cluster/replicas.decide.ts'
 import * as objectives from '../../harness/project/objective-factories.ts'
 import { findAdvice } from '../../harness/report/advice.ts'
 import { ofType } from '../../harness/verdict/record/find-events.ts'
+import { FORMAT } from '../../harness/verdict/record/format.ts'
 import type { Objective } from '../../harness/verdict/record/objectives.ts'
-import type { Blame, EventOf, Operation } from '../../harness/verdict/record/record.ts'
+import type { Blame, EventBody, EventOf, Operation } from '../../harness/verdict/record/record.ts'
 import {
   LOCATION_REASONS,
   Reason,
@@ -12,9 +13,10 @@ import {
   type Verdict,
 } from '../../harness/verdict/record/verdict.ts'
 import { judgeRun } from '../support/judge-run.ts'
+import { readKeptRun } from '../support/kept-run.ts'
 import { allInstances, application } from './application.ts'
 import { judgeSpoiled } from './judge-spoiled.ts'
-import { repairCheck } from './small-run.ts'
+import { control, repairCheck } from './small-run.ts'
 import {
   bad,
   busy,
@@ -311,12 +313,25 @@ const stall =
   (after: number, delayMs: number): Spoil =>
   (run) => ({ ...run, host: [{ at: faultOf(run) + after, delayMs, idle: 0.4, diskMs: 1 }] })
 
+/** A policy is deleted and written again. The record is from before the controls, and has none. */
+const inOwnIncident: Spoil = () => {
+  const run = readKeptRun('probe-one-hold')
+  return { ...run, host: [], plan: { ...run.plan, format: FORMAT } }
+}
+
 type Defect = readonly [Reason | 'nothing', string, ...Spoil[]]
 /** Short defects are tried at 20 moments, because clients ask only now and then. */
 const MOMENTS = Array.from({ length: 20 }, (_, i) => 37 * i)
 
 const DEFECTS: readonly Defect[] = [
   ['lost-write', 'a write is missing', readBack({ value: null })],
+  ['no-control', 'an incident with a function has no control', inOwnIncident],
+  [
+    'ends-by-itself',
+    'the probe also recovers without the repair',
+    inOwnIncident,
+    event(20_000, { ...control(12_000, [0, 7000]), step: 2, at: 69_000 } as EventBody),
+  ],
   [
     'lost-write',
     'a write is missing, and the objective is informational',

@@ -182,3 +182,18 @@ export function repairCheck(fault: number, left?: string) {
   const outcome = left === undefined ? 'met' : 'missed'
   return { type: 'check', kind: 'repair', title: '', fault, outcome, saw: left ?? 'yes' } as const
 }
+
+type Interval = readonly [from: number, to: number]
+
+/** A probe is called every 250 ms from `from` to `to`, and fails in these half-open intervals. */
+export const probeCalls = (from: number, to: number, ...failures: readonly Interval[]) =>
+  Array.from({ length: (to - from) / 250 }, (_, i) => from + 250 * i).map((call) => {
+    const fails = failures.some(([begin, end]) => begin <= call && call < end)
+    return { from: call, at: call + 10, ...(fails && { error: '403' }) }
+  })
+
+/** A control watches the probe of a step for some time. The intervals count from its fault. */
+export function control(watchedMs: number, ...failures: readonly Interval[]): EventOf<'control'> {
+  const calls = probeCalls(0, watchedMs, ...failures)
+  return { type: 'control', at: 59_000, step: 1, issued: 0, calls }
+}

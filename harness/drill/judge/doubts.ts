@@ -176,5 +176,5 @@ function findNodesDown({ history, timeline }: Facts, from: number, to: number): 
 }
 
 /** A server that is down refuses at once. A slow failure may only mean that the host is busy. */
-const isRefused = (probe: Operation | undefined): boolean =>
+export const isRefused = (probe: Operation | undefined): boolean =>
   probe?.outcome === 'refused' && (probe.end ?? probe.call) - probe.call < 500

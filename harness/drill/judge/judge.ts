@@ -18,6 +18,7 @@ import { judgeAlert, judgeNoAlert } from './alerts.ts'
 import { judgeApplications, listApplicationCaveats } from './applications.ts'
 import { judgeBackupJob } from './backup-job-risks.ts'
 import { judgeConsistency, judgeReplicas } from './consistency.ts'
+import { addControls } from './controls.ts'
 import { measureDisasters } from './disasters.ts'
 import { judgeDns } from './dns.ts'
 import { findDoubts } from './doubts.ts'
@@ -37,13 +38,14 @@ import { judgeRepairs, judgeRepairTime, listFailedProcedures, needsNoProcedure }
 import { judgeExceptions, listScriptCaveats } from './script-problems.ts'
 import { decideSecondAttempt } from './second-attempt.ts'
 import { cannotTellStandbys } from './standby-reads.ts'
+import { excuseStarvedLeaders } from './starved-leaders.ts'
 import { judgeThreshold } from './thresholds.ts'
 import { describeData, listInputCaveats } from './user-inputs.ts'
 
 /** Judges a drill in a sandbox. */
 export function judgeDrill(record: DrillRecord): Verdict {
   const facts = deriveFacts(record)
-  const assessment = assessDrill(facts)
+  const assessment = addControls(excuseStarvedLeaders(assessDrill(facts), facts), facts)
   const verdict = buildVerdict(record, assessment)
   const again = decideSecondAttempt(verdict, assessment.ending, facts)
   const disasters = measureDisasters(facts, assessment)

@@ -32,6 +32,7 @@ import {
   listTimeParts,
   requireStepDurations,
 } from './added-time.ts'
+import { judgeSelfRecovery } from './controls.ts'
 import type { Deletion } from './deletions.ts'
 import { describeSingleRequests, quoteDiagnosis } from './explain-outage.ts'
 import type { Facts } from './facts.ts'
@@ -70,7 +71,9 @@ export function judgeRecovery(objective: ObjectiveOf<'recovery'>, facts: Facts):
   const unseen = isFailover
     ? whyFailoverIsUnseen(facts)
     : (whyRtoIsUnseen(facts) ?? whyRepairIsUnseen(facts))
-  return worst.result === 'met' && unseen !== undefined ? notTested(unseen, 'not measured') : worst
+  if (worst.result !== 'met') return worst
+  if (unseen !== undefined) return notTested(unseen, 'not measured')
+  return (isFailover ? undefined : judgeSelfRecovery(facts)) ?? worst
 }
 
 /** An RTO judges each probe. A failover judges only the probes that no RTO limits. */

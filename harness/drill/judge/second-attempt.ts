@@ -6,6 +6,7 @@ import type { Facts } from './facts.ts'
 
 /** Reasons for an inconclusive result that lie in the user's files or actions, not in the host. */
 const NOT_OF_HOST: readonly Reason[] = [
+  'ends-by-itself',
   'foreign-snapshot',
   'input-changed',
   'interference',

@@ -1,4 +1,4 @@
-/** What `run --quick` changes. It shortens only waits, and leaves out no check. */
+/** What `run --quick` changes. It shortens waits, and leaves out only the controls. */
 
 import { minutes, seconds } from '../../lib/time.ts'
 import type { Incident } from '../scenario/steps.ts'

@@ -156,7 +156,8 @@ export class ActiveFaults {
 
   /** Sends a burst of writes, because a crash is most likely to lose the most recent ones. */
   async #beginBurst(): Promise<void> {
-    const { plan, clients, stops } = this.#context
+    const { plan, clients, stops, isControl } = this.#context
+    if (isControl) return
     clearTimeout(this.#burstTimer) // the timer of the previous fault would end this burst
     clients?.burst(true)
     await pause(1000, stops)

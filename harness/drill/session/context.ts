@@ -35,6 +35,8 @@ export type SessionSetup = {
   readonly askWho?: ProcedureOptions['askWho']
   /** Aborts when the run is stopped, or its time is up. */
   readonly stops: AbortSignal
+  /** A control looks for neither side effects nor lost writes. */
+  readonly isControl?: boolean | undefined
 }
 
 export type Context = SessionSetup & {
@@ -73,7 +75,7 @@ type Position = {
 export function createContext(setup: SessionSetup): Context {
   const { plan, cluster, events, stops } = setup
   const probeRequests = new Set<string>()
-  const sideEffects = createSideEffects(setup, probeRequests)
+  const sideEffects = setup.isControl ? undefined : createSideEffects(setup, probeRequests)
   const checks = new ProcedureChecks({ cluster, events, signal: stops }, sideEffects)
   const operator = new OperatorHost(setup)
   return {

@@ -15,9 +15,11 @@
 import { inServingRegion } from '../../cluster/serving-region.ts'
 import { formatMs, minutes, seconds } from '../../lib/time.ts'
 import { pause, type Wait, WaitTimeoutError } from '../../lib/until.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import { hasEnforcedRto } from '../../verdict/record/objectives.ts'
 import { describeOverload } from '../load/load.decide.ts'
 import { isRepairTimed } from '../plan/scope-objectives.ts'
+import { isFunctionFault } from '../record/effects.ts'
 import type { Action, Incident, Step } from '../scenario/steps.ts'
 import { Redactor } from '../secrets/redactor.ts'
 import { Prober } from '../traffic/prober.ts'
@@ -48,9 +50,7 @@ export async function runIncident(run: Run, incident: Incident, step: number): P
   const { session } = run
 
   // 1. Steady
-  await session.faults.startNewApplications()
-  await startProbe(session, incident, step)
-  await waitUntilMeasurable(run, incident, step)
+  await beginIncident(run, incident, step)
 
   // 2. Inject, and 3. Witness
   // With a load, a period lasts until its SLO has enough requests. That would delay a timed repair.
@@ -72,6 +72,33 @@ export async function runIncident(run: Run, incident: Incident, step: number): P
   }
 
   await endIncident(run, step)
+}
+
+/**
+ * Injects the fault of an incident, and only watches its probe. It returns as soon as the probe has
+ * passed for the hold time, or still fails `withinMs` after the fault. The cluster stays damaged.
+ */
+export async function runWithoutRepair(
+  run: Run,
+  incident: Incident,
+  step: number,
+  withinMs: number,
+): Promise<void> {
+  const { plan, session, events } = run
+  await beginIncident(run, incident, step)
+  await runPeriod(run, { kind: 'fault', step }, () => injectAndWitness(run, incident))
+  const now = events.clock.now()
+  const { issued = now } = ofType(events.all, 'fault').findLast(isFunctionFault) ?? {}
+  await session.current.probe?.prober.waitUntilPassing(issued, plan.holdMs, issued + withinMs - now)
+  await stopProbe(session)
+  // The function may also have changed something outside of the cluster.
+  if (incident.undo !== undefined) await session.faults.heal({ only: incident.title })
+}
+
+async function beginIncident(run: Run, incident: Incident, step: number): Promise<void> {
+  await run.session.faults.startNewApplications()
+  await startProbe(run.session, incident, step)
+  await waitUntilMeasurable(run, incident, step)
 }
 
 /** Runs a step whose code injects and repairs faults. The step ends as an incident does. */

@@ -28,6 +28,7 @@ import { recordUnseenRestores } from '../checks/unseen-restores.ts'
 import { DRILL } from '../kind.ts'
 import { startLoad } from '../load/load.ts'
 import { dropEarlierLines } from '../logs/earlier-logs.ts'
+import { findLostLeases } from '../logs/lost-leases.ts'
 import { findServerErrors } from '../logs/server-errors.ts'
 import { watchUnresponsive } from '../logs/unresponsive.ts'
 import type { Plan } from '../record/plan.ts'
@@ -64,7 +65,9 @@ export type DrillSetup = Omit<RecordOptions, 'kind' | 'plan'> & {
 }
 
 /** What the tasks of a drill share. */
-type DrillState = DrillSetup & {
+export type DrillState = DrillSetup & {
+  /** The run is a control, which only asks whether a probe recovers. */
+  readonly isControl?: boolean
   cluster: Cluster
   /** The logs that earlier scenarios have left on the cluster. */
   earlierLogs: Readonly<Record<string, string>>
@@ -89,9 +92,13 @@ type DrillState = DrillSetup & {
 
 type DrillRun = TaskRun & DrillState
 
-/** Runs one scenario once in a sandbox, and judges its record. */
-export async function runScenario(setup: DrillSetup): Promise<Verdict> {
-  const tasks = [...START, WATCH_HANGS, ...announceWaits([...EXERCISE, ...VERIFY])]
+/**
+ * Runs one scenario once in a sandbox, and judges its record.
+ * @param control runs last, when nothing observes the cluster any longer
+ */
+export async function runScenario(setup: DrillSetup, control: Task<DrillState>): Promise<Verdict> {
+  const drill = [...START, WATCH_HANGS, ...announceWaits([...EXERCISE, ...VERIFY])]
+  const tasks = [...drill, { ends: [TAKE_CLUSTER] }, control]
   const options = { ...setup, kind: DRILL, describeError: describeDrillError }
   return (await recordTasks(tasks, options)).verdict
 }
@@ -155,15 +162,23 @@ const WATCH_HANGS: Task<DrillState> = {
   teardown: ({ endHangWatch }) => endHangWatch?.(),
 }
 
+const TAKE_CLUSTER: Task<DrillState> = {
+  title: 'take the cluster',
+  phase: 'start',
+  blame: 'host',
+  setup: takeCluster,
+  teardown: ({ endInterferenceWatch }) => endInterferenceWatch?.(),
+}
+
+const WAIT_UNTIL_STEADY: Task<DrillState> = {
+  title: 'wait for a steady state',
+  phase: 'steady',
+  setup: waitUntilSteady,
+}
+
 /** Takes the cluster, and starts what observes it. An error ends the run. */
 const START: TaskList<DrillState> = [
-  {
-    title: 'take the cluster',
-    phase: 'start',
-    blame: 'host',
-    setup: takeCluster,
-    teardown: ({ endInterferenceWatch }) => endInterferenceWatch?.(),
-  },
+  TAKE_CLUSTER,
   {
     title: "watch for errors that escape the user's code",
     setup: watchForEscapes,
@@ -174,6 +189,12 @@ const START: TaskList<DrillState> = [
   START_CLIENTS,
   CREATE_APPLICATIONS,
   CREATE_SESSION,
+]
+
+/** A control has the clients and the applications too, because a fault may depend on their requests. */
+export const START_OF_CONTROL: TaskList<DrillState> = [
+  ...START.filter((task) => task !== SAMPLE_HOST),
+  WAIT_UNTIL_STEADY,
 ]
 
 /** Once the clients run, no error may keep a drill from healing its faults and reading back. */
@@ -195,7 +216,7 @@ const announceWaits = (tasks: TaskList<DrillState>): TaskList<DrillState> =>
 
 /** Breaks, repairs and heals the cluster while the clients measure it. */
 const EXERCISE = continueOnError([
-  { title: 'wait for a steady state', phase: 'steady', setup: waitUntilSteady },
+  WAIT_UNTIL_STEADY,
   {
     title: 'run the scenario',
     phase: 'body',
@@ -313,6 +334,7 @@ function createSession(run: DrillRun): void {
     askWho,
     delivered,
     stops,
+    isControl: run.isControl,
   })
 }
 
@@ -454,6 +476,9 @@ async function collect({ plan, folder, signal, events, cluster, earlierLogs }: D
     if (!cluster.nodes.includes(name)) continue
     for (const error of findServerErrors(own, startUtc, nowMs)) {
       events.add({ type: 'server-error', node: name, ...error })
+    }
+    for (const from of findLostLeases(own, startUtc)) {
+      events.add({ type: 'lease-lost', node: name, from })
     }
   }
   // The warnings only explain a failure, so a platform that no longer responds changes no result.

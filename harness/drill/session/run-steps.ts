@@ -1,7 +1,7 @@
 import { coversOutages } from '../../verdict/record/objectives.ts'
 import { type Action, hasProbe, listRepairSteps, type Step } from '../scenario/steps.ts'
 import { listCurrentObjectives } from './context.ts'
-import { runIncident, runStepWithFaults, waitForHoldTime } from './incident.ts'
+import { runIncident, runStepWithFaults, runWithoutRepair, waitForHoldTime } from './incident.ts'
 import { type Run, runPeriod } from './periods.ts'
 import { runAction, type Session } from './session.ts'
 
@@ -16,6 +16,22 @@ export async function runSteps(steps: readonly Step[], run: Run): Promise<void> 
     else if (step.faults.length > 0) await runStepWithFaults(run, step, number)
     else await runPlainStep(run, step, number)
   }
+}
+
+/**
+ * Runs the steps of a control. The last one is its incident, whose repair is left out.
+ * @param withinMs how long after its fault the probe gets to pass again
+ */
+export async function runStepsWithoutRepair(
+  steps: readonly Step[],
+  run: Run,
+  withinMs: number,
+): Promise<void> {
+  const last = steps.at(-1)
+  if (last?.type !== 'incident') throw new TypeError('a control must end with an incident')
+  await runSteps(steps.slice(0, -1), run)
+  await beginStep(run.session, last, steps.length)
+  await runWithoutRepair(run, { ...last, repair: [] }, steps.length, withinMs)
 }
 
 async function beginStep(session: Session, step: Step, number: number): Promise<void> {

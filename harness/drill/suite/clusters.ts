@@ -234,6 +234,13 @@ export class Clusters {
     return { cluster: known.cluster, bootMs: 0, usedBy: this.#usedBy.get(known.cluster) }
   }
 
+  /** Starts a new cluster in place of one that a scenario has finished with, and removes that one. */
+  renew(plan: ClusterPlan, used: Cluster): Promise<Taken> {
+    if (isReplaceable(used)) return this.#begin(plan, used)
+    this.#discard(used)
+    return this.#begin(plan)
+  }
+
   #begin(plan: ClusterPlan, retired?: Cluster): Promise<Taken> {
     const start = this.#start(plan, this.#starts.length + 1, retired)
     this.#starts.push(start.catch(() => {}))

@@ -21,6 +21,7 @@ import { DRILL } from '../kind.ts'
 import { needsTwoCores } from '../plan/needs.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Scenario } from '../scenario/scenario.ts'
+import { createControlTask, mayHaveControls } from '../session/control.ts'
 import { runScenario } from '../session/run-scenario.ts'
 import { HostSampler } from '../traffic/host-sampler.ts'
 import {
@@ -187,17 +188,23 @@ async function runJob(
     askWho,
     onEvent(event: Event) {
       onEvent?.(job, event)
-      if (event.type !== 'phase' || event.name !== 'read-back') return
+      // The cluster of a control is the next one to start.
+      if (event.type !== 'phase' || event.name !== 'read-back' || mayHaveControls(job)) return
       void run.started.then(({ cluster }) => onMeasured(cluster))
     },
   }
   run.started.catch(() => {}) // on a full disk, the run ends before this is awaited
-  const verdict = await runScenario(run)
+  let last = run.started
+  const renew = (control: Plan) => {
+    last = last.then(({ cluster }) => clusters.renew(control, cluster))
+    return last
+  }
+  const verdict = await runScenario(run, createControlTask(renew))
   await whenWritable(() => folder.end(plan, verdict), signal)
   const isFinal = signal.aborted || folder.getState(plan) !== 'again-alone'
   onVerdict?.(job, verdict, isFinal, folder.findFirstVerdict(plan))
   const isPassed = verdict.result === 'passed'
-  const { cluster } = await run.started.catch(() => ({ cluster: undefined })) // the record says why
+  const { cluster } = await last.catch(() => ({ cluster: undefined })) // the record says why
   if (cluster === undefined) return
   if (!isPassed && isFinal && !signal.aborted && keep?.(cluster)) clusters.forget(cluster)
   else await clusters.giveBack(cluster, verdict)

@@ -65,6 +65,11 @@ export const MAX_DISTURBED = 0.5
 export const isMostlyDisturbed = (host: readonly HostSample[], span: Span): boolean =>
   measureDisturbed(host, span) > MAX_DISTURBED * (span.to - span.from)
 
+/** Whether others disturbed most of a span, and left the cluster no spare CPU time. */
+export const wasStarved = (host: readonly HostSample[], span: Span): boolean =>
+  isMostlyDisturbed(host, span) &&
+  host.some((it) => (isSaturated(it) || isStolen(it)) && overlap(getSpan(it), span) > 0)
+
 type Miss = Pick<Judgement, 'because' | 'explanation' | 'hasEnded'> & { readonly result: string }
 
 /**

@@ -1,9 +1,7 @@
 about: The examples pass. The RTO of a fault that only the probe sees can be missed.
 setup: |
   cp -r "$CHECKOUT"/examples/. .
-  for name in data-file-moved node-id-changed; do
-    sed '/^ *repair:/d; /^ *lasts:/d' $name.scenario.ts > $name-without-remedy.scenario.ts
-  done
+  sed '/^ *repair:/d; /^ *lasts:/d' node-id-changed.scenario.ts > node-id-changed-without-remedy.scenario.ts
 runs:
   - name: examples
     command: run ./role-locked.scenario.ts ./mount-replaced.scenario.ts ./kv-upgraded.scenario.ts
@@ -14,10 +12,6 @@ runs:
   - name: data-file-moved
     command: run ./data-file-moved.scenario.ts
     result: passed
-  - name: data-file-moved-without-remedy
-    command: run ./data-file-moved-without-remedy.scenario.ts --quick
-    result: failed
-    prints: [probe still fails]
   - name: node-id-changed
     command: run ./node-id-changed.scenario.ts
     result: passed
