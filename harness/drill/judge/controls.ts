@@ -61,7 +61,6 @@ export function judgeSelfRecovery(facts: Facts): Judgement | undefined {
     because: `the damage of "${nameSteps(facts.plan)[first.step - 1]}" ends by itself, so the RTO does not time the repair`,
     explanation: [
       `in a control without the repair, the probe passed again ${formatMs(first.recovery.high)} after the fault`,
-      'Correct the repair, or make the fault last longer than the repair takes',
     ],
   }
 }

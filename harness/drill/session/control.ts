@@ -101,7 +101,7 @@ function planControl(plan: Plan, scenario: Scenario, { step, withinMs }: Control
     steps,
     // An RPO makes each backup slower, by the older backups that it simulates.
     objectives: plan.objectives.filter(({ kind }) => kind !== 'rpo'),
-    cluster: speedUpRaft(plan.cluster, scenario.cluster ?? {}),
+    cluster: speedUpRaft(plan.cluster, { autopilotMs: 200, ...scenario.cluster }),
     steadyMs: PROBE_EVERY_MS,
     deadlineMs: plan.deadlineMs + withinMs,
     attended: undefined,
