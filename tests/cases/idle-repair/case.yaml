@@ -14,7 +14,11 @@ runs:
     title: the first step creates the role only once
     edits:
       - *right-role
-      - [lockout.scenario.ts, "async ({ vault }) => {", "async ({ vault }) => {\n      if (shop.secret_id) return"]
+      - [
+          lockout.scenario.ts,
+          "async ({ vault }) => {",
+          "async ({ vault }) => {\n      if (shop.secret_id) return",
+        ]
     command: run ./lockout.scenario.ts
     result: inconclusive
     prints: [could not repeat the scenario on a new cluster]

@@ -11,6 +11,7 @@ runs:
     result: failed
     prints: [uses the cluster of an earlier scenario; vault-2 leads, raft snapshot restore]
   - name: corrected
-    edits: [[restore.md, "https://vault-1:8200", "$(vault status -format=json | jq -r .leader_address)"]]
+    edits:
+      [[restore.md, "https://vault-1:8200", "$(vault status -format=json | jq -r .leader_address)"]]
     command: run runbook:restore-in-place
     result: passed
