@@ -6,7 +6,11 @@ import { forEachChild, parse, readBash, type ShellCommand, unwrapCommand } from 
 export type MayFail = Readonly<Record<string, readonly number[]>>
 
 /** A frame of the shell's call stack. `source` is the whole script that contains the command. */
-type StackFrame = { readonly source: string; readonly line: number; readonly command: string }
+export type StackFrame = {
+  readonly source: string
+  readonly line: number
+  readonly command: string
+}
 
 /** The state of the shell that `strict.sh` reports after a command. */
 export type StatusReport = {
@@ -38,8 +42,7 @@ const SIGPIPE = 128 + 13
 /**
  * Returns the failures that the procedure does not handle. `||`, `if`, `while`, `until` and `!`
  * handle the failures of all commands that they test, also inside functions. So does `&&` after a
- * test, as in `[ -f x ] && rm x`. A background job fails only at `wait`. `! COMMAND` fails if
- * the command succeeds.
+ * test, as in `[ -f x ] && rm x`. `! COMMAND` fails if the command succeeds.
  * @param sources all scripts that the shell has read
  */
 export function findUnhandledFailures(
@@ -48,9 +51,8 @@ export function findUnhandledFailures(
 ): readonly Failure[] {
   const { calls, status, isError, isRepeated, output } = sighting
   const places = calls.map((call) => findCommandSite(call, isError))
-  const isHandled = (place?: CommandSite) =>
-    place?.context === 'handled' || place?.context === 'guard'
-  if (places.slice(0, -1).some(isHandled)) return []
+  // After `COMMAND &`, the statuses are not those of the command.
+  if (places.slice(0, -1).some(isHandled) || places.at(-1)?.background === 'job') return []
   if (isHandled(places.at(-1))) return findPassedNegativeTest(sighting, places.at(-1))
   // Commands from `eval`, a trap or an alias cannot be located, so rely on the ERR trap for them.
   if (!isError && places.includes(undefined)) return []
@@ -75,6 +77,31 @@ export function findUnhandledFailures(
     if (status === 0 || status === SIGPIPE || hasLostReader || COUNTS.test(command)) return []
     return [{ command, status, isCompound: !isSimple || runsOthers(command, sources), isRetried }]
   })
+}
+
+const isHandled = (place?: CommandSite): boolean =>
+  place?.context === 'handled' || place?.context === 'guard'
+
+/** Whether the script handles a failure of the last command of this stack. */
+export const isFailureHandled = (calls: readonly StackFrame[]): boolean =>
+  calls.some((call) => isHandled(findCommandSite(call, true)))
+
+/** Whether the last command of this stack runs in a background job. */
+export const isInBackground = (calls: readonly StackFrame[]): boolean =>
+  calls.some((call) => findCommandSite(call, true)?.background !== undefined)
+
+/** Returns the failure of a background job that has ended with this status, if it is one. */
+export function findJobFailure(
+  calls: readonly StackFrame[],
+  status: number,
+  sources: readonly string[],
+): Failure | undefined {
+  const last = calls.at(-1)
+  if (last === undefined || status === 0 || status === SIGPIPE) return undefined
+  if (isFailureHandled(calls) || !isInBackground(calls)) return undefined
+  const members = findCommandSite(last, true)?.pipeline ?? [last]
+  const command = members.map((each) => each.command).join(' | ')
+  return { command, status, isCompound: members.some((it) => runsOthers(it.command, sources)) }
 }
 
 /** Returns the failure of `! COMMAND` if the command has succeeded. `set -e` ignores that. */
@@ -200,6 +227,8 @@ type CommandSite = {
   readonly isInLastStatement: boolean
   /** The retry to which the command belongs, unless the script handles its failure. */
   readonly retry: Retry | undefined
+  /** `job` for `COMMAND &` and the members of `A | B &`, and `inside` for any other command below `&`. */
+  readonly background: 'job' | 'inside' | undefined
 }
 
 /**
@@ -250,6 +279,7 @@ function listCommandSites(source: string): readonly CommandSite[] {
   const inLoop = new Set<SyntaxNode>()
   const asserted = new Set<SyntaxNode | undefined>()
   const retries = new Map<SyntaxNode | undefined, Retry>()
+  const backgrounds = new Map<SyntaxNode | undefined, CommandSite['background']>()
   const visit = (
     node: SyntaxNode,
     context: FailureContext,
@@ -267,6 +297,11 @@ function listCommandSites(source: string): readonly CommandSite[] {
     const tried = inLoop.has(node) ? findTriedText(node, source) : undefined
     const retry = tried ? { command: tried, line: lineAt(node.pos) } : retries.get(parent)
     if (retry) retries.set(node, retry)
+    const above = backgrounds.get(parent)
+    const isJob =
+      (node.type === 'Statement' && node.background) ||
+      (above === 'job' && /^(Statement|Pipeline)$/.test(parent?.type ?? ''))
+    if (node.type !== 'Function') backgrounds.set(node, isJob ? 'job' : above && 'inside')
     if (SIMPLE.test(node.type)) {
       const members = parent?.type === 'Pipeline' ? parent.commands : undefined
       const [first, last] = outer?.lines ?? [lineAt(node.pos), lineAt(node.end)]
@@ -286,6 +321,7 @@ function listCommandSites(source: string): readonly CommandSite[] {
           !/\b(return|exit)( 0)?$/.test(source.slice(0, parent?.end)) &&
           /^([\s;]|done|fi)*($|\})/.test(source.slice(parent?.end)),
         retry: context === 'before-and' ? retry : undefined,
+        background: backgrounds.get(node),
       }
       places.push(place)
     }
@@ -324,7 +360,6 @@ function getFailureContext(
   if (parent.type === 'Function') return 'plain' // the call site decides
   if (outer === 'handled' || outer === 'guard') return 'handled'
   if (isCondition(child, parent) || hasNegation(parent)) return 'handled'
-  if (parent.type === 'Statement' && parent.background) return 'handled'
   if (parent.type === 'Coproc') return 'handled'
   if (parent.type !== 'AndOr') return outer
   const following = parent.operators.slice(

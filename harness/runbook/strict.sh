@@ -7,7 +7,7 @@ _drill_folder=${BASH_SOURCE[0]%/*}
 
 # Called by the DEBUG trap with: $? $LINENO PIPESTATUS… $_. The last argument keeps the value of $_.
 _drill_debug() {
-  [[ ${FUNCNAME[1]-} != _drill_* ]] || return 0
+  [[ ${FUNCNAME[1]-} != @(_drill_*|wait) ]] || return 0
   [[ ! -e $_drill_folder/stopping || -v DRILL_IS_REMOTE ]] || { _drill_stop; return; }
   local IFS=' ' depth=${#FUNCNAME[@]} source=${BASH_SOURCE[1]:-$_drill_inline}
   local seen="$1:${*:3:$#-3}"
@@ -15,6 +15,8 @@ _drill_debug() {
   ((depth > _drill_depth)) || _drill_check seen "$depth" "$seen"
   # A sourced file, such as a step, has ended.
   [[ $depth -ge $_drill_depth || $_drill_within != source ]] || _drill_check seen "$_drill_depth" "$seen"
+  [[ $BASHPID == "$_drill_pid" ]] || _drill_jobs=() _drill_newest=${!:-}
+  [[ ${!:-} == "$_drill_newest" ]] || _drill_note_jobs
   # Send each sourced file to the harness when its first command runs. That command may be inside a
   # function, because definitions trigger no trap. Resend after `source`, as a file may have
   # changed.
@@ -28,18 +30,77 @@ _drill_debug() {
   # Skip the extra trap at the entry of a function, and the commands of terminal.sh.
   if [[ $source != "$_drill_folder/terminal.sh" ]] &&
     [[ $depth -le $_drill_depth || ${FUNCNAME[1]-source} == source ]]; then
-    _drill_frames[depth]=$source$'\3'$2$'\3'${EPOCHREALTIME/,/.}$'\3'${BASH_COMMAND:0:2000}$'\2'
+    _drill_frames[depth]=$source$'\3'$2$'\3'$BASHPID$'\3'${EPOCHREALTIME/,/.}$'\3'${BASH_COMMAND:0:2000}$'\2'
     [[ ${FUNCNAME[1]-} != source ]] || _drill_typed=$BASH_COMMAND
   fi
   if [[ $BASHPID != "$_drill_pid" ]]; then
     _drill_pid=$BASHPID _drill_note=$_drill_folder/subshell.$_drill_id
     printf %s "${_drill_frames[depth]}" >| "$_drill_note" || :
+    _drill_top=0
+    [[ $depth -gt $_drill_depth && ${FUNCNAME[1]-} != source ]] || _drill_top=$depth
     trap '{ _drill_exit $?; } 2> /dev/null' EXIT
   fi
   _drill_depth=$depth _drill_within=${FUNCNAME[1]-} _drill_seen=$seen _drill_id=$BASHPID.$((++_drill_count))
   IFS=
   export DRILL_CALLS=$_drill_callers${_drill_frames[*]}
+  # If this subshell is a background job, its parent learns only here which command has ended it.
+  ((depth != _drill_top)) || printf %s "$DRILL_CALLS" >| "$_drill_folder/job.$BASHPID" || :
+  [[ $BASH_COMMAND != disown* ]] || unset '_drill_jobs[_drill_newest]'
 }
+
+# Notes each new background job by its last process, with the stack of the last command. Unless the
+# job is a subshell, that command has started it.
+_drill_note_jobs() {
+  local IFS='' stack pid first=
+  stack=$_drill_callers${_drill_frames[*]:0:_drill_depth+1} _drill_newest=$! IFS=$'\n'
+  for pid in $(jobs -p); do
+    [[ -v _drill_listed[pid] ]] || _drill_listed[pid]='' _drill_jobs[pid]=$stack first=$pid
+  done
+  # A running process that is no job is a process substitution.
+  [[ -n $first ]] || ! kill -0 $! || return 0
+  unset '_drill_jobs[first]' # `wait` forgets the other members of a pipeline
+  _drill_jobs[$!]=$stack _drill_first[$!]=${first:-$!}
+}
+
+# Replaces `wait`, which has the status 0 without an argument, and else that of its last argument.
+_drill_wait() {
+  local _drill_job _drill_ending=0
+  (($# > 0)) || for _drill_job in "${!_drill_jobs[@]}"; do _drill_collect "$_drill_job"; done
+  [[ ${1-} == -* ]] || for _drill_job; do
+    [[ $_drill_job != +([0-9]) || $_drill_job == "${!#}" ]] || _drill_collect "$_drill_job"
+  done
+  builtin wait -p _drill_job "$@" || _drill_ending=$?
+  # The status of this job is that of `wait`. If it is 0, a failure may still hide inside the job.
+  if [[ -n ${_drill_job-} && -v _drill_jobs[_drill_job] ]]; then
+    ((_drill_ending != 0)) || _drill_collect "$_drill_job"
+    unset '_drill_jobs[_drill_job]'
+  fi
+  return "$_drill_ending"
+}
+
+# Waits for a background job, and reports how it has ended.
+_drill_collect() {
+  [[ -v _drill_jobs[$1] ]] || return 0
+  local LC_ALL=C stack=${_drill_jobs[$1]} status=0 members='' found=''
+  unset "_drill_jobs[$1]"
+  if [[ ${_drill_first[$1]-$1} != "$1" ]]; then
+    # Only `jobs` has the statuses of the other members of a pipeline.
+    while [[ $(jobs -lr) == *" $1 "* ]]; do /usr/bin/sleep 0.05; done
+    members=$(jobs -l)
+    [[ $members == *" $1 "* ]] || members=
+    members=${members#*" ${_drill_first[$1]} "}
+    members=${members%%" $1 "*}
+  fi
+  builtin wait -p found "$1" || status=$?
+  [[ -n ${found-} ]] || return 0
+  if [[ $status == 0 && $members == *'Exit '[1-9]* ]]; then
+    status=${members#*Exit }
+    status=${status%%[!0-9]*}
+  elif [[ -e $_drill_folder/job.$1 ]]; then
+    stack=$(< "$_drill_folder/job.$1")
+  fi
+  _drill_ask collected "$1" "$status" "$stack" "$DRILL_CALLS"
+} 2> /dev/null
 
 # Reports the last command at depth $2 if it has failed. $1 is `error` for the ERR trap, and `seen`
 # for the DEBUG trap. $3 is `$?:PIPESTATUS`.
@@ -95,8 +156,11 @@ _drill_stop() {
 
 _drill_start() {
   _drill_frames=() _drill_depth=0 _drill_within='' _drill_seen='' _drill_count=0 _drill_id='' _drill_sent='' _drill_pid=$BASHPID
+  _drill_jobs=() _drill_listed=() _drill_first=() _drill_newest='' _drill_top=0
   _drill_callers=${DRILL_CALLS-} _drill_inline=$_drill_folder/inline.$$
   export BASH_ENV=$_drill_folder/strict.sh
+  # shellcheck disable=SC2317,SC2329 # The steps call it.
+  wait() { _drill_wait "$@" || return; }
   shopt -s expand_aliases # as in an interactive shell
   set -o errtrace -o functrace
   # These empty traps trigger the DEBUG trap, which then sees the last command of a function or

@@ -90,6 +90,26 @@ test.each([
   ["trap 'true' ERR; false", 'false'],
   ['set +e; false', 'false'],
   ['false & wait $!', 'wait $!'],
+  ['false & wait', 'false'],
+  ['true & ls /none & true & wait 2> /dev/null', 'ls /none'],
+  ['no-such-program & sleep 0.1; wait', 'no-such-program'],
+  ['set -eu; for i in / /none; do ls $i & done; wait', 'ls $i'],
+  ['false | cat & wait', 'false | cat'],
+  ['true && false && true & wait', 'false'],
+  ['(ls /none) & (true) & wait', 'ls /none'],
+  ['(exit 3) & wait', 'exit 3'],
+  ['{ false; true; } & wait', 'false'],
+  ['(false; true) & wait $!', 'false'],
+  ['f() { false; true; }; f & wait', 'false'],
+  ['f() { return 3; }; f & wait', expect.stringMatching(/^(f|return 3)$/)],
+  ['f() { false & }; g() { wait; }; f; g', 'false'],
+  ['{ false & wait; } &\nwait', 'false'],
+  ["bash -c 'false; true' & wait", 'false'],
+  ["bash -c 'false & sleep 0.1; wait'", 'false'],
+  ['false & true & wait $!; wait', 'false'],
+  ['false & a=$!; true & wait $a $!', 'false'],
+  ['{ sleep 0.2; exit 3; } | cat & wait', expect.stringContaining('exit 3')],
+  ['ls /none | sleep 0.2 & wait', 'ls /none | sleep 0.2'],
   ['read -r -p "Continue?" answer', 'read -r -p "Continue?" answer'],
   ['#!/bin/bash\nfalse', 'false'],
   ['. <(echo false)', 'false'],
@@ -149,7 +169,22 @@ test.each([
   ['yes | head -1', 'y'],
   ['while true; do echo y; done | head -1', 'y'],
   ['python3 -c "while 1: print(1)" | head -1 > /dev/null', expect.stringContaining('Broken pipe')],
-  ['false & (false; echo a) & wait', 'a'],
+  ['false & (false; true) & sleep 0.1; echo a', 'a'],
+  ['false & (false; echo a) & wait || true', 'a'],
+  ['false & wait $! || echo a; true & wait', 'a'],
+  ['(false; exit 1) & wait $! || echo a; true & wait', 'a'],
+  ['false || true & { false || true; } & wait; echo a', 'a'],
+  ['if ! false; then true & fi; wait; echo a', 'a'],
+  ['true; { true; [ -f /none ] && rm /none; } & wait; echo a', 'a'],
+  ['true; [ -f /none ] && rm /none & wait; echo a', 'a'],
+  ['f() { [ -f /none ] && rm /none; }; f & wait; echo a', 'a'],
+  ['sleep 99 & sleep 0.1; kill $!; wait; echo a', 'a'],
+  ['while :; do false; sleep 0.1; done & sleep 0.3; kill $!; wait; echo a', 'a'],
+  ['false & disown; wait; echo a', 'a'],
+  ['false & wait -n || echo a; wait', 'a'],
+  ['(exit 3) & wait $! || echo $?', '3'],
+  ['false & (wait; echo a)', 'a'],
+  ['yes | head -1 & wait', 'y'],
   ["bash -c 'false; echo a' || true", 'a'],
   ["bash -c 'false || echo a'", 'a'],
   ['bash <<END\nfalse || true\nif false; then :; fi\n! true\necho a\nEND', 'a'],
@@ -212,8 +247,19 @@ test('a failure has its line and exit status', async () => {
   expect(failure).toMatchObject({ line: 3, status: 2 })
 })
 
+test('a background command has its own line, unless an earlier block has started it', async () => {
+  expect((await run('true &\nls /none &\nwait')).failure).toMatchObject({ line: 2, status: 2 })
+  const terminal = await open()
+  await terminal.run('false &', strict(), 20_000)
+  const { failure } = await terminal.run('true\ntrue\nwait', strict(), 20_000)
+  expect(failure).toMatchObject({ command: 'false', line: 3 })
+})
+
 test.each([
   ['ls /none', 0],
+  ['ls /none & wait', 0],
+  ['{ true; ls /none; } & wait', 0],
+  ['f() { ls /none; }; f & wait', 0],
   ['X=1 ls "/none" -l | cat', 0],
   ['ls /none && false', 0],
   ['x=$(ls /none)', 0],
@@ -269,6 +315,7 @@ test('variables and functions stay from block to block, but not those of a scrip
 test.each([
   ['ssh', 'false'],
   ['ssh || true', undefined],
+  ['ssh & wait', 'false'],
 ])('with a script on another host, %j has the failure %j', async (block, command) => {
   const [local, remote] = [await open(), await open()]
   const calls = '$DRILL_CALLS'
