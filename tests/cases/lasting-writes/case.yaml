@@ -6,12 +6,13 @@ runs:
     prints: [sys/quotas/rate-limit/recovery, added the root token, auth/apps/role/shop]
     fails-with: [{ check: side-effects }]
   - name: corrected
+    title: an EXIT trap revokes the token
     edits:
       - [start-nodes.md, interval=1h, "interval=1h\nvault delete sys/quotas/rate-limit/recovery"]
       - [
           start-nodes.md,
           "-field=token > /dev/null",
-          "-field=token > token\nvault token revoke $(cat token)",
+          "-field=token > token\ntrap 'vault token revoke $(cat token)' EXIT",
         ]
       - [start-nodes.md, shpo, shop]
     command: *command

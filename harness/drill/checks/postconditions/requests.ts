@@ -42,8 +42,11 @@ export async function readUserRequests(
     readAwsRequests(cluster.data.awsUrl),
   ])
   const isInStep = (at: number) => steps.some(({ from, to }) => from <= at && at <= to + SLACK_MS)
+  // The EXIT trap of a page runs after its last step, and may revoke a token then.
+  const isOfUser = ({ atMs, revokes, error }: LoggedRequest) =>
+    revokes && !error ? atMs - offsetMs >= sinceMs : isInStep(atMs - offsetMs)
   return [...decide.parseAuditLog(audit, { hasOtherClients }), ...ofAws]
-    .filter(({ atMs, name }) => isInStep(atMs - offsetMs) && !probeRequests?.has(name))
+    .filter((request) => isOfUser(request) && !probeRequests?.has(request.name))
     .toSorted((a, b) => a.atMs - b.atMs)
 }
 
