@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream'
 import { shellQuote } from '../lib/quoted.ts'
 import { minutes } from '../lib/time.ts'
 import { createS3Client, nameReplicaBucket } from './aws/aws.ts'
-import type { BackupFile } from './backups.ts'
+import { type BackupFile, isArchiveClass } from './backups.ts'
 import type { Cluster, VolumeFolder } from './cluster.ts'
 import { FIRST_REGION, nameRegion, SECOND_REGION } from './regions.ts'
 import type { Shell } from './shell.ts'
@@ -68,10 +68,11 @@ export async function listDeleted(cluster: Cluster): Promise<readonly BackupFile
   const { Versions = [] } = await s3.listObjectVersions({ Bucket })
   const current = new Set(Versions.filter(({ IsLatest }) => IsLatest).map(({ Key }) => Key))
   return Versions.filter(({ Key }) => !current.has(Key)).map(
-    ({ Key = '', VersionId, LastModified, Size = 0 }) => ({
+    ({ Key = '', VersionId, LastModified, Size = 0, StorageClass }) => ({
       name: `s3://${Bucket}/${Key}`,
       atSeconds: Number(LastModified) / 1000,
       bytes: Size,
+      archivedIn: isArchiveClass(StorageClass) ? StorageClass : undefined,
       open: () => openObject(cluster, { Key, VersionId }),
     }),
   )
@@ -101,11 +102,12 @@ async function listObjects(cluster: Cluster): Promise<readonly StoredFile[]> {
   using client = await connect()
   const pages = await Array.fromAsync(paginateListObjectsV2({ client }, { Bucket }))
   const objects = pages.flatMap(({ Contents = [] }) => Contents)
-  return objects.map(({ Key = '', LastModified, Size = 0 }) => ({
+  return objects.map(({ Key = '', LastModified, Size = 0, StorageClass }) => ({
     name: `s3://${Bucket}/${Key}`,
     path: Key,
     atSeconds: Number(LastModified) / 1000,
     bytes: Size,
+    archivedIn: isArchiveClass(StorageClass) ? StorageClass : undefined,
     open: () => openObject(cluster, { Key }),
     async damage() {
       const zeros: Damage = (file, bytes) =>

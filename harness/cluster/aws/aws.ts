@@ -4,6 +4,7 @@ import { minutes } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import type { ClusterOptions } from '../../spec/cluster-options.ts'
 import { BACKUP_KEY, type SiteNames } from '../../spec/site-names.ts'
+import { isArchiveClass } from '../backups.ts'
 import type { ScriptRunner } from '../shell.ts'
 
 /**
@@ -157,7 +158,9 @@ export async function copyBackups(endpoint: string, names: SiteNames, untilMs: n
   using s3 = await createS3Client(endpoint, second)
   const { KeyMetadata } = await kms.describeKey({ KeyId: getBackupKey(names) })
   const { Contents = [] } = await s3.listObjectsV2({ Bucket: bucket })
-  const stored = Contents.map(({ Key = '', LastModified }) => ({ Key, at: Number(LastModified) }))
+  // S3 replicates no archived object.
+  const readable = Contents.filter(({ StorageClass }) => !isArchiveClass(StorageClass))
+  const stored = readable.map(({ Key = '', LastModified }) => ({ Key, at: Number(LastModified) }))
   const copied = stored.filter(({ at }) => at <= untilMs).sort((a, b) => a.at - b.at)
   for (const [i, { Key, at }] of copied.entries()) {
     // Replicas keep their order of modification, and S3's times have a resolution of one second.

@@ -63,6 +63,10 @@ export function backdate(text: string, nowMs: number, ageMs: number): string {
   return moved
 }
 
+/** Whether a file's name or text has the complete current date. */
+export const hasDate = (text: string, nowMs: number): boolean =>
+  backdate(text, nowMs, DAY_MS) !== text
+
 function move(text: string, { groups, indices }: RegExpExecArray, dayMs: number, ageMs: number) {
   const read = (field: string) => Number(groups?.[field] ?? splitTime(dayMs)[field])
   const earlier = splitTime(new Date(dayMs).setUTCHours(read('H'), read('M'), read('S')) - ageMs)

@@ -8,14 +8,14 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { requestSnapshot } from '../../cluster/snapshot/from-server.ts'
 import { formatBytes } from '../../lib/bytes.ts'
 import { joinReason } from '../../lib/sentence.ts'
-import { formatMs, hours, seconds } from '../../lib/time.ts'
+import { formatMs, seconds } from '../../lib/time.ts'
 import { pause } from '../../lib/until.ts'
 import { refuseInput, StepFailed } from '../../runbook/operator.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import { listBackups } from '../checks/postconditions/backups.ts'
 import type { ProcedureRun } from '../checks/postconditions/condition.ts'
 import type { Plan } from '../record/plan.ts'
-import { backdate, planHistory, planLongHistory } from './backup-history.decide.ts'
+import { backdate, hasDate, planHistory, planLongHistory } from './backup-history.decide.ts'
 import type { AgedBackup } from './backup-job.decide.ts'
 
 export const CHOICE = "the restore procedure's choice among several backups"
@@ -131,7 +131,7 @@ export async function backdateFiles(run: ProcedureRun, sinceMs: number, ages: Ag
   const files = new Map([...local, ...stored].map((file) => [file.name, file]))
   const dated = [...files.values()]
     .filter(({ atSeconds }) => atSeconds >= Math.floor(sinceMs / 1000))
-    .filter(({ path }) => backdate(path, sinceMs, hours(24)) !== path)
+    .filter(({ path, archivedIn }) => hasDate(path, sinceMs) && archivedIn === undefined)
   for (const file of dated) await backdateFile(file, sinceMs, ages)
   if (origin === 'user' && cluster.can.workloads) {
     // A finished Job would block the next one of its name.

@@ -47,6 +47,13 @@ export function describeUnreadable(item: ExaminedBackup, file: Listed): Examined
   return { name: item.name, is: `too small for a snapshot: ${file.bytes} bytes` }
 }
 
+/** Marks an archived file as unusable. Returns `undefined` for a file that can be read. */
+export function describeArchived({ name, archivedIn }: Listed): ExaminedBackup[] | undefined {
+  if (archivedIn === undefined) return undefined
+  const is = `in the storage class ${archivedIn}, from which no restore can read it in time. Upload it without that class, and let a lifecycle rule archive older backups`
+  return [{ name, is }]
+}
+
 /** The cluster from which a snapshot must come. */
 export type SourceCluster = {
   readonly mount: string | undefined

@@ -35,7 +35,9 @@ export const BACKUP_STORED: Condition = {
         const findProblem = (snapshot: Snapshot) =>
           decide.explainUnusable(snapshot, source, begunSeconds)
         const found: decide.ExaminedBackup[] = []
-        for (const stored of added) found.push(...(await examine(stored, findProblem)))
+        for (const stored of added) {
+          found.push(...(decide.describeArchived(stored) ?? (await examine(stored, findProblem))))
+        }
         return decide.backupStored(added, found)
       })
   },
