@@ -50,7 +50,7 @@ export type CapabilityTable<Cluster> = {
     wasKilled(node: string): Promise<boolean>
   }
   readonly certificates: {
-    /** Issues a certificate that is valid for 30 days, as `cert.pem` and `key.pem` in `folder`. */
+    /** Issues a valid certificate, as `cert.pem` and `key.pem` in `folder`. */
     issue(host: string, folder: string): Promise<readonly File[]>
     /** Issues a node's certificate, and reloads it. A negative lifetime gives an expired one. */
     install(node: string, lifetimeMs?: number): Promise<void>
@@ -84,6 +84,8 @@ export type CapabilityTable<Cluster> = {
     cronJobs(): Promise<readonly CronJob[]>
     /** Runs a CronJob now. @throws unless the job completes within 2 min */
     runCronJob(job: CronJob, signal: AbortSignal): Promise<void>
+    /** Gives each pod this time zone, also in place of UTC. `undefined` takes it away. */
+    setZoneFile(content: Buffer | undefined): Promise<void>
     /** Creates a ServiceAccount and its namespace, unless they exist. */
     createAccount(account: ServiceAccount): Promise<void>
     /** Returns `undefined` if the ServiceAccount does not exist. */

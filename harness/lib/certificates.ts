@@ -10,7 +10,8 @@ export type Authority = {
 }
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const
-const LIFETIME_MS = 30 * 24 * 3_600_000
+/** A backup job runs up to a year ahead, and clients may refuse a lifetime above 398 days. */
+const LIFETIME_MS = 397 * 24 * 3_600_000
 /** Certificates are backdated by this much, because a Docker VM's clock may lag the host's. */
 const BACKDATED_MS = 600_000
 

@@ -360,7 +360,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     }))
   }
 
-  /** Issues `cert.pem` and `key.pem` in `folder` for a node, valid for 30 days by default. */
+  /** Issues `cert.pem` and `key.pem` in `folder` for a node. */
   async issueCertificateFiles(node: string, folder: string, lifetimeMs?: number) {
     const forPeers = hasIpSans(this.data.options) ? listLinkIps(this.nodes) : []
     const { cert, key } = await issueCertificate(this.data.authority, {

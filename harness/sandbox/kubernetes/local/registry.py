@@ -74,7 +74,7 @@ def build_layer(image):
     with tarfile.open(fileobj=layer, mode="w") as tar:
         for path in image["writable"]:
             tar.addfile(build_entry(path, type=tarfile.DIRTYPE, mode=0o1777))
-        for path, target in image["links"].items():
+        for path, target in {"/etc/localtime": "/usr/share/zoneinfo/UTC", **image["links"]}.items():
             tar.addfile(build_entry(path, type=tarfile.SYMTYPE, linkname=target))
         for path, text in image["files"].items():
             content = text.encode()

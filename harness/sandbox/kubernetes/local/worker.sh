@@ -42,10 +42,13 @@ outside='POSTROUTING -s 10.88.0.0/16 ! -d 10.88.0.0/16 -j MASQUERADE'
 iptables -t nat -C $outside 2> /dev/null || iptables -t nat -A $outside
 
 # Mount the binaries of all releases into each container, so that images need only symlinks.
+# The time zones are empty, except while the drill moves the calendar of a backup job.
+mkdir -p /shared/zoneinfo
 ctr oci spec | python3 -c 'import json, sys
 spec = json.load(sys.stdin)
 del spec["process"]["rlimits"]
-spec["mounts"].append({"destination": "/opt/programs", "source": "/opt/programs", "type": "bind", "options": ["rbind", "ro"]})
+for source, destination in ("/opt/programs", "/opt/programs"), ("/shared/zoneinfo", "/usr/share/zoneinfo"):
+    spec["mounts"].append({"destination": destination, "source": source, "type": "bind", "options": ["rbind", "ro"]})
 print(json.dumps(spec))' > /run/container-spec.json
 # Pull all images from registry.py, whichever registry they name.
 mkdir -p /run/registries/_default

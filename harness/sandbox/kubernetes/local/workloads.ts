@@ -47,6 +47,13 @@ export const buildWorkloadsCapability = (cluster: KubernetesStack): Capabilities
     })
   },
   runCronJob: (job, signal) => runCronJob(cluster, job, signal),
+  async setZoneFile(content) {
+    // Pods see this folder as /usr/share/zoneinfo. `date -u` looks for the zone UTC0.
+    const paths = ['UTC', 'UTC0'].map((zone) => `/shared/zoneinfo/${zone}`)
+    const { control } = cluster.kubernetes
+    if (content) await control.put(paths.map((path) => ({ path, content })))
+    else await control.script(`rm -f ${paths.join(' ')}`)
+  },
   async createAccount({ namespace, name }) {
     const create = async (collection: string, name: string) => {
       if (await cluster.kubernetes.get(`${collection}/${name}`)) return
