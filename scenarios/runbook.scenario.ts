@@ -1,4 +1,5 @@
 import {
+  backupFailsSafely,
   backupRestores,
   type Drill,
   incident,
@@ -103,7 +104,9 @@ const routine = ROUTINE.map((procedure) => {
       steps: [
         ...procedures.map((each) => runbook(each)),
         ...(procedure === 'generate-root-token' ? [withoutToken] : []),
-        ...(procedure === 'backup' ? [underOtherLeaders, backupRestores()] : []),
+        ...(procedure === 'backup'
+          ? [underOtherLeaders, backupFailsSafely(), backupRestores()]
+          : []),
       ],
     }),
   ]

@@ -142,6 +142,7 @@ const COMPARED: Readonly<Record<string, readonly [value: unknown, needs?: Settin
   'backups.retention': ['30d'],
   'backups.accept.token-expires': ['Agent', OWN_JOB],
   'backups.accept.only-on-node': ['NFS', OWN_JOB],
+  'backups.versioned': [true],
   'backups.expect.cluster-id': ['0f8fad5b-d9cb-469f-a165-70867728950e'],
   'backups.expect.mounts': [['secret']],
   'backups.expect.secrets': [10],
@@ -250,7 +251,7 @@ const ON_BOTH_TARGETS = [
   ...['location', 'endpoint', 'kms-alias', 'every', 'bandwidth', 'retention'].map(
     (key) => `backups.${key}`,
   ),
-  ...['copy', 'copy-lag', 'accept', 'expect'].map((key) => `backups.${key}`),
+  ...['copy', 'copy-lag', 'versioned', 'accept', 'expect'].map((key) => `backups.${key}`),
   ...[
     'folder',
     'procedures',

@@ -651,8 +651,14 @@ export const ProjectFile = z.strictObject({
         'How long a snapshot may take to reach the copy. Default: the RPO.',
       ),
       retention: Duration.optional().describe(
-        'How far the snapshots must reach back, such as `90d`. `snapshot rpo` checks the retention of your real backups. A drill checks which snapshots your backup job deletes.',
+        'How far the snapshots must reach back, such as `90d`. `snapshot rpo` checks the retention of your real backups. A drill checks which snapshots your backup job deletes or overwrites.',
       ),
+      versioned: z
+        .boolean()
+        .optional()
+        .describe(
+          'Whether your real bucket keeps the older versions of a file for the whole `retention`. Your backup job may then use a file name again. Default: false.',
+        ),
       accept: z
         .strictObject({
           'token-expires': Text.optional().describe(
@@ -685,6 +691,10 @@ export const ProjectFile = z.strictObject({
         })
         .optional()
         .describe('What `snapshot test` expects of each snapshot.'),
+    })
+    .refine(({ versioned, location }) => !versioned || location.includes('://'), {
+      path: ['versioned'],
+      error: 'a folder keeps no versions; remove this key, and put the date into the file names',
     })
     .prefault({})
     .describe('Your backups.'),

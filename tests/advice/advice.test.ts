@@ -10,6 +10,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { checkRetention } from '../../harness/drill/backups/backup-job.decide.ts'
+import { checkFileNames } from '../../harness/drill/backups/file-names.decide.ts'
 import { checkSideEffects } from '../../harness/drill/checks/side-effects/changes.decide.ts'
 import { judgePart } from '../../harness/drill/judge/latency.ts'
 import { MAX_SAMPLING_MS } from '../../harness/drill/load/load.decide.ts'
@@ -463,6 +464,19 @@ test('the deletions of a backup job are checked with the key that the result nam
     checkRetention(history, [], (await dryRun(project)).plan.backups?.retentionMs)
   const [key] = take(JSON.stringify(await check(files)), /set (\S+) in the project file/)
   expect(await check(addToProject(files, key, '24h'))).toMatchObject({ outcome: 'met' })
+})
+
+test('a job with one file name is accepted with the key that the result names', async () => {
+  const files = addToProject(
+    withBackups(`steps: [runbook('backup')], objectives: [noOutage()]`),
+    'runbook.procedures.backup',
+    '{ run: vault operator raft snapshot save vault.snap }',
+  )
+  const runAt = async (atMs: number) => [{ name: 'a.snap', path: 'a.snap', backup: `${atMs}` }]
+  const job = { nowMs: 0, everyMs: undefined, retentionMs: hours(48), stored: [], runAt }
+  const [key, value] = take(JSON.stringify(await checkFileNames(job)), /set (\S+) to (\w+) in/)
+  const { plan } = await dryRun(addToProject(files, key, String(value)))
+  expect(plan.backups?.isVersioned).toBe(true)
 })
 
 test('a slow script has enough samples with the option that the result names', () => {

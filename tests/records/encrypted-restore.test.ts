@@ -33,3 +33,18 @@ test('a write that is lost before the backup misses the RPO', () => {
 test('data that ends outside every backup step never meets the RPO', () => {
   expect(judgeWithout(begun - 1000, begun + 5000)).toMatchObject({ reason: 'foreign-snapshot' })
 })
+
+test.each([
+  ['a restore', 'no-write-refused', true],
+  ['only a bad night of the job', 'fails-safely', false],
+])('whether an unchecked backup is tolerated if %s follows', (_, id, isInformational) => {
+  const stored = ofType(kept.events, 'check').find((check) => check.id === 'backup-stored')
+  const events = kept.events.map((event) =>
+    event.type === 'check' && event.at > (stored?.at ?? 0) ? { ...event, id } : event,
+  )
+  const { objectives } = judgeRun({ ...kept, events })
+  expect(objectives.find(({ id }) => id === 'postcondition:backup-stored')).toMatchObject({
+    result: 'inconclusive',
+    isInformational,
+  })
+})

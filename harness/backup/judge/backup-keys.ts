@@ -6,7 +6,10 @@ type Backups = Required<Project['backups']>
 
 /** The keys below `backups` that state something. The others only say where the backups are. */
 type BackupKey =
-  | Exclude<keyof Backups, 'location' | 'endpoint' | 'kms-alias' | 'expect' | 'accept'>
+  | Exclude<
+      keyof Backups,
+      'location' | 'endpoint' | 'kms-alias' | 'versioned' | 'expect' | 'accept'
+    >
   | `expect.${keyof NonNullable<Backups['expect']>}`
 
 const BY_RPO = 'use "vault-drill snapshot rpo", which examines the snapshots in backups.location'

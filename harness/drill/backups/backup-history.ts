@@ -17,6 +17,7 @@ import type { ProcedureRun } from '../checks/postconditions/condition.ts'
 import type { Plan } from '../record/plan.ts'
 import { backdate, hasDate, planHistory, planLongHistory } from './backup-history.decide.ts'
 import type { AgedBackup } from './backup-job.decide.ts'
+import { deleteJobs } from './delete-jobs.ts'
 
 export const CHOICE = "the restore procedure's choice among several backups"
 /** With more data, a history would take minutes and gigabytes. */
@@ -124,8 +125,11 @@ type Ages = { readonly copiesMs: readonly number[]; readonly everyMs: number }
  * Moves the new files that have a date in their path into the past.
  * @returns the snapshots that this adds to the backup location, or `undefined` if no file has a date
  */
-export async function backdateFiles(run: ProcedureRun, sinceMs: number, ages: Ages) {
-  const { cluster, origin } = run
+export async function backdateFiles(
+  { cluster, origin }: Pick<ProcedureRun, 'cluster' | 'origin'>,
+  sinceMs: number,
+  ages: Ages,
+) {
   const local = origin === 'user' ? await findFiles(cluster, 'operator', ANYWHERE) : []
   const stored = await listStored(cluster)
   const files = new Map([...local, ...stored].map((file) => [file.name, file]))
@@ -133,11 +137,7 @@ export async function backdateFiles(run: ProcedureRun, sinceMs: number, ages: Ag
     .filter(({ atSeconds }) => atSeconds >= Math.floor(sinceMs / 1000))
     .filter(({ path, archivedIn }) => hasDate(path, sinceMs) && archivedIn === undefined)
   for (const file of dated) await backdateFile(file, sinceMs, ages)
-  if (origin === 'user' && cluster.can.workloads) {
-    // A finished Job would block the next one of its name.
-    const host = await cluster.operator()
-    await host.script('kubectl delete jobs -A --field-selector status.successful=1', seconds(60))
-  }
+  if (origin === 'user') await deleteJobs(cluster, 'complete')
   if (dated.length === 0) return undefined
   const snapshots = dated.filter((file) => stored.includes(file) && mayBeSnapshot(file))
   return snapshots.flatMap(({ path }) =>

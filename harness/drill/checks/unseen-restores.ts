@@ -162,7 +162,8 @@ const readStored = (files: readonly BackupFile[]): Promise<readonly StoredSnapsh
     return found
   })
 
-async function readAndHash(content: Content) {
+/** Reads a snapshot, and hashes its file. */
+export async function readAndHash(content: Content) {
   const hash = createHash('sha256')
   const chunks = content[Symbol.asyncIterator]()
   const next = async () => {

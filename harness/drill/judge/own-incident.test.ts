@@ -212,6 +212,7 @@ describe('with a probe', () => {
 
 test.each([
   ['damage-noticed', []],
+  ['fails-safely', []],
   ['backup-stored', ['procedure start-nodes stopped at its step 1']],
 ])('a procedure fails, and then the postcondition %s is checked', (id, phrases) => {
   const failed: Event = { ...step(12_000, 13_000), outcome: 'failed' }

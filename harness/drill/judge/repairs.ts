@@ -131,7 +131,7 @@ export function needsNoProcedure(
 }
 
 /** These postconditions break the backup, and then demand that the procedure fails. */
-const DEMAND_FAILURE: readonly unknown[] = ['damage-noticed', 'lost-key-noticed']
+const DEMAND_FAILURE: readonly unknown[] = ['damage-noticed', 'lost-key-noticed', 'fails-safely']
 
 /**
  * Names each procedure that has failed, unless a postcondition has demanded the failure, or the

@@ -145,6 +145,7 @@ function buildPlan(scenario: Scenario, variant: Variant, system: System): Plan {
         everyMs: project.backups.every,
         retentionMs: project.backups.retention,
         accept: project.backups.accept,
+        isVersioned: project.backups.versioned,
       },
     }),
     setup: planSetup(name, scenario, system, cluster),

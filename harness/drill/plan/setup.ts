@@ -108,10 +108,11 @@ function describeSandbox({ project, target, files }: System, cluster: ClusterOpt
 }
 
 function nameBackupLocation({
-  backups: { location, endpoint },
+  backups: { location, endpoint, versioned },
   writtenLocation = location,
 }: Project): string {
-  return `${writtenLocation.replaceAll(/^\.\/|\/+$/g, '')}${endpoint ? ` at ${endpoint}` : ''}`
+  const name = writtenLocation.replaceAll(/^\.\/|\/+$/g, '')
+  return `${name}${endpoint ? ` at ${endpoint}` : ''}${versioned ? ', versioned' : ''}`
 }
 
 /** Describes one of the user's clusters as the project declares it. */

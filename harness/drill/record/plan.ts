@@ -117,12 +117,13 @@ export const Plan = AnyPlan.extend({
   runbook: RunbookPlan.optional(),
   /** The side effects that each procedure may have, from `runbook.side-effects`. */
   sideEffects: z.record(z.string(), Texts).readonly().optional(),
-  /** `backups.every`, `backups.retention` and `backups.accept` of the project, if the user's own job makes backups. */
+  /** What the project's `backups` say about the job, if the user's own job makes backups. */
   backups: z
     .strictObject({
       everyMs: Ms.optional(),
       retentionMs: Ms.optional(),
       accept: z.record(z.string(), z.string().optional()).optional(),
+      isVersioned: z.boolean().optional(),
     })
     .optional(),
   site: Site.optional(),

@@ -1,10 +1,12 @@
 import { listVolume } from '../../cluster/backup-store.ts'
 import { mayBeSnapshot } from '../../cluster/backups.ts'
 import type { VolumeFolder } from '../../cluster/cluster.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
 import { hasNeed, PROCEDURES } from '../../runbook/procedure-table.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
-import { backUpWithHistory, CHOICE } from '../backups/backup-history.ts'
+import { backUpWithHistory, CHOICE, type OnAged } from '../backups/backup-history.ts'
 import { BackupJob } from '../backups/backup-job.ts'
+import type { RunJob } from '../backups/bad-night.ts'
 import type { ProcedureRun } from '../checks/postconditions/condition.ts'
 import type { Context } from './context.ts'
 
@@ -41,13 +43,24 @@ export class Backups {
     const job = this.#job
     const observe = () => job.observe(procedure, perform)
     if (isFirst) {
-      return job.runFirst(procedure, (onAged) => backUpWithHistory({ ...run, onAged }, observe))
+      const work = (onAged: OnAged) => backUpWithHistory({ ...run, onAged }, observe)
+      return job.runFirst(procedure, work, () => mark().then(observe))
     }
     await job.runAgain(procedure, async () => {
       if (this.#needsHistory()) return backUpWithHistory(run, observe)
       await job.letIntervalPass(procedure)
       await observe()
     })
+  }
+
+  /** Checks what the user's job does when the servers refuse its snapshot request. */
+  async checkBadNight(procedure: string, run: RunJob): Promise<void> {
+    if (!this.#hasRunProcedure) {
+      throw new WrongInput(
+        "backupFailsSafely() needs an earlier backup; put runbook('backup') before that step",
+      )
+    }
+    await this.#job.checkBadNight(procedure, run, this.#context)
   }
 
   /** Notes that a backup procedure has ended, also one that did not run through {@link take}. */

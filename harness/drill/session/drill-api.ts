@@ -37,6 +37,7 @@ type Internals = {
   readonly cluster: Cluster
   readonly runProcedure: Procedures['run']
   readonly findProcedure: Procedures['find']
+  readonly checkBadNight: Procedures['checkBadNight']
   /** All alerts that were delivered so far. */
   readonly alerts: readonly Alert[]
   /** Prepares the operator's host. */
@@ -89,6 +90,7 @@ export function createDrill(
 
     runProcedure: (name, options) => procedures.run(name, options),
     findProcedure: (name) => procedures.find(name),
+    checkBadNight: (name) => procedures.checkBadNight(name),
     checkPostconditions: () => context.checks.settle(),
     operator: () => context.operator.open(),
     backups: async () => (await listStored(cluster)).filter(mayBeSnapshot),

@@ -105,6 +105,20 @@ export class Procedures {
     }
   }
 
+  /** Runs the user's backup job while the servers refuse snapshots, and records what it does then. */
+  async checkBadNight(written: string): Promise<void> {
+    const { plan, events, runbook, obstacles, signal } = this.#context
+    const { procedure, values } = this.#resolve(written, {})
+    if (getProcedureOrigin(procedure, runbook) === 'built-in') {
+      return void events.add({ type: 'note', text: 'the project has no backup job of its own' })
+    }
+    const operator = await this.#context.operator.open()
+    await this.#backups.checkBadNight(procedure, (limit) => {
+      const options = { runbook, site: plan.site, values, stop: AbortSignal.any([limit, signal]) }
+      return obstacles.during('procedure', () => operator.run(procedure, options))
+    })
+  }
+
   /** Returns the name and the variables of a procedure. @throws if its step does not declare it */
   #resolve(written: string, options: ProcedureOptions) {
     const { running } = this.#context.current

@@ -27,7 +27,9 @@ export function judgeChecks(
     }
     if (waitedMs !== undefined) return weighTimeout(result, host, { from: at - waitedMs, to: at })
     // An unchecked postcondition is tolerated if more steps follow: a restore tests its backup.
-    const isPreparation = ofType(events, 'step').some(({ from }) => from > at)
+    const isPreparation = ofType(events, 'step').some(
+      ({ from }) => from > at && !isOfBadNight(events, from),
+    )
     return { ...result, isInformational: outcome === 'not-checked' && isPreparation }
   })
   const facts = findChecks(events, 'fact').filter(({ outcome }) => outcome !== 'not-checked')
@@ -41,6 +43,10 @@ export function judgeChecks(
   })
   return [...postconditions, ...judgeSideEffects(events, hasHints), ...ofFacts]
 }
+
+/** Whether a step belongs to the run of a backup job that had to fail. That run tests no backup. */
+const isOfBadNight = (events: readonly Event[], from: number): boolean =>
+  findChecks(events, 'postcondition').find(({ at }) => at > from)?.id === 'fails-safely'
 
 function judgeCheck(check: CheckResult): ObjectiveResult {
   const { id = 'check', title: label, kind, outcome, saw } = check
@@ -77,7 +83,7 @@ const hasProcedureFailed = (events: readonly Event[]): boolean =>
 
 /** Says why a check was missed, or why it was not checked. */
 export function explainCheck(check: CheckResult): Explained {
-  const { kind, procedure, title, expected = 'yes', outcome, saw } = check
+  const { kind, procedure, title, expected = 'yes', outcome, saw, hint } = check
   if (kind === 'side-effects') {
     if (outcome !== 'missed') return { because: saw }
     return { because: `the procedure ${procedure} had side effects`, explanation: [`it ${saw}`] }
@@ -90,7 +96,8 @@ export function explainCheck(check: CheckResult): Explained {
     const because = `the procedure ${procedure} did not do its job`
     return { because, explanation: [`expected that ${title}, but ${saw}`] }
   }
-  return { because: `${title}: ${expected === 'yes' ? saw : `expected ${expected}, found ${saw}`}` }
+  const because = `${title}: ${expected === 'yes' ? saw : `expected ${expected}, found ${saw}`}`
+  return { because, ...(hint && { explanation: [hint] }) }
 }
 
 /** Returns a caveat for each postcondition and each fact that was not checked, and for what a fault has left. */

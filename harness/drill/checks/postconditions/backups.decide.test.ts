@@ -1,3 +1,4 @@
+import { expect } from 'vitest'
 import { notAsked, testDecision } from '../../../../tests/support/test-decision.ts'
 import { Unchecked } from '../check.ts'
 import * as decide from './backups.decide.ts'
@@ -37,6 +38,15 @@ testDecision(decide.describeUnreadable, [
     'it is a byte smaller',
     [locked, small],
     { name: 'a.gpg', is: 'too small for a snapshot: 4095 bytes' },
+  ],
+])
+
+testDecision(decide.describeArchived, [
+  ['the file can be read', [inside], undefined],
+  [
+    'S3 has archived it',
+    [{ ...inside, archivedIn: 'DEEP_ARCHIVE' }],
+    [{ name: inside.name, is: expect.stringContaining('in the storage class DEEP_ARCHIVE') }],
   ],
 ])
 
