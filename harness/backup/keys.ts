@@ -4,6 +4,7 @@ import type { StoredSeal } from '../cluster/snapshot/snapshot.ts'
 import { extractKeys, extractRootTokens, parseSecretList } from '../cluster/vault/init-output.ts'
 import { readDescriptor } from '../lib/descriptors.ts'
 import { ExplainedError } from '../lib/explained-error.ts'
+import { decodeUserText } from '../lib/read-file.ts'
 import { Secret } from '../lib/secret.ts'
 
 export type Keys = {
@@ -78,14 +79,15 @@ function readSecrets(
   find: (text: string) => readonly Secret[],
 ): readonly Secret[] {
   if (fd === undefined) return []
-  let text: string
+  let bytes: Buffer
   try {
-    text = readDescriptor(fd)
+    bytes = readDescriptor(fd)
   } catch {
     throw new Error(
       `file descriptor ${fd} cannot be read; open it, as with ${fd}< FILE. npx and Docker pass on only descriptor 0: --shares-fd 0 < FILE`,
     )
   }
+  const text = decodeUserText(bytes, `the input on file descriptor ${fd}`)
   const found = find(text)
   return found.length > 0 ? found : parseSecretList(text)
 }

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import { freemem, hostname, platform, totalmem, userInfo } from 'node:os'
 import { describeKeys, type StoredSeal, toClusterFacts } from '../cluster/snapshot/snapshot.ts'
 import { generateRootToken } from '../cluster/vault/root-token.ts'
@@ -7,6 +6,7 @@ import { fingerprint } from '../lib/code-version.ts'
 import { getErrorMessage, getErrorReason, isBug } from '../lib/error-message.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { type Progress, withProgress } from '../lib/progress.ts'
+import { AS_WRITTEN, readUserText } from '../lib/read-file.ts'
 import { say } from '../lib/say.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Clock } from '../lib/time.ts'
@@ -272,7 +272,7 @@ function createStepRecorder(events: EventLog): StepRecorder {
 async function checkSeal(context: Context): Promise<void> {
   const { seal, ownSeal, config, events, step, secrets } = context
   const autoUnseal = await step('Check its seal', async () => {
-    const text = config ? readFileSync(config, 'utf8') : ''
+    const text = config ? readUserText(config, AS_WRITTEN) : ''
     const access = await resolveSealAccess(seal, text, ownSeal.kmsKeys)
     secrets.push(...(access?.secrets ?? []))
     await access?.check()
@@ -382,7 +382,7 @@ async function checkUpgrade(context: Context, firstToken: Secret | undefined): P
   const title = formatImageRelease(newer)
   const upgrade = { ...context, ...containers, old, newer }
   if (config === undefined) await checkNeeds(upgrade)
-  else await checkConfig(upgrade, withoutSealSecrets(readFileSync(config, 'utf8')))
+  else await checkConfig(upgrade, withoutSealSecrets(readUserText(config, AS_WRITTEN)))
   const hadChecks = procedure !== undefined && firstToken !== undefined
   const token = hadChecks ? await restoreAgain(context) : firstToken
   const upgraded = await step(`Start ${title} on the same data`, () =>

@@ -1,6 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { parse } from 'node:path'
 import * as prompts from '@clack/prompts'
+import { readUserText } from '../lib/read-file.ts'
+import { replaceUserText } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { listProcedureNames } from '../runbook/built-in.ts'
 import { type ImportFinding, mergeProposedEntries } from '../runbook/import/findings.ts'
@@ -30,13 +32,11 @@ export async function askImport(
     if (finding?.entry === undefined) return choice
     const { keys } = finding.entry
     const value = await askEntry(finding, finding.entry)
-    const before = readFileSync(file, 'utf8')
+    const before = readFileSync(file)
     try {
       if (value !== undefined) {
-        writeFileSync(
-          file,
-          mergeProposedEntries(before, [{ ...finding, entry: { keys, value } }], true),
-        )
+        const answer = { ...finding, entry: { keys, value } }
+        replaceUserText(file, mergeProposedEntries(readUserText(file), [answer], true))
       }
       read(choice)
       asked.add(keys.join())

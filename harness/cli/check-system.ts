@@ -1,6 +1,5 @@
 /** Finds mistakes in the user's project and files before a cluster starts. */
 
-import { readFileSync } from 'node:fs'
 import chalk from 'chalk'
 import { NO_MLOCK } from '../cluster/vault/adapt-config.ts'
 import { products, type Release } from '../cluster/vault/products.ts'
@@ -27,6 +26,7 @@ import type { Plan } from '../drill/record/plan.ts'
 import { pickImages, type RunImages } from '../drill/suite/clusters.ts'
 import { getErrorMessage, isBug } from '../lib/error-message.ts'
 import { suggestName } from '../lib/nearest.ts'
+import { AS_WRITTEN, readUserText } from '../lib/read-file.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { describeMissingStore, findContradictions, type Project } from '../project/project.ts'
@@ -151,7 +151,7 @@ export async function checkFiles(
 
 function buildRulesError(says: string, file: string): WrongInput {
   const [, alert = ''] = /rule \d+, "([^"]+)"/.exec(says) ?? []
-  const lines = readFileSync(file, 'utf8').split('\n')
+  const lines = readUserText(file).split('\n')
   const line = lines.findIndex((each) => alert !== '' && each.includes(`alert: ${alert}`)) + 1
   return new WrongInput(`Prometheus refuses ${line ? `line ${line} of ` : ''}${file}: ${says}`)
 }
@@ -210,7 +210,7 @@ export async function checkUpgrades(
 ): Promise<void> {
   // Check only if all scenarios are upgrades. The user of a mixed suite may not plan to upgrade.
   if (config === undefined || plans.some(({ upgradeTo }) => upgradeTo === undefined)) return
-  const text = readFileSync(config, 'utf8')
+  const text = readUserText(config, AS_WRITTEN)
   const pairs = new Map(
     plans.map((plan) => [`${plan.product} ${plan.version} ${plan.upgradeTo}`, plan]),
   )

@@ -1,7 +1,8 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { Command } from 'commander'
 import { generateRounds } from '../drill/scenario/random.ts'
 import { count } from '../lib/count.ts'
+import { readUserText } from '../lib/read-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { print } from './print.ts'
 import { parseCount } from './run-options.ts'
@@ -16,7 +17,7 @@ function explore({ seed, rounds }: { readonly seed: string; readonly rounds: num
   if (!/^[\w-]+$/.test(seed)) throw new WrongInput('--seed may have only letters, digits, - and _')
   const file = `explore-${seed}.scenario.ts`
   const code = generateRounds(seed, rounds)
-  if (existsSync(file) && readFileSync(file, 'utf8') !== code) {
+  if (existsSync(file) && readUserText(file) !== code) {
     throw new WrongInput(
       `${file} exists already with other contents; remove it, or choose another --seed`,
     )

@@ -1,7 +1,6 @@
 import { appendFileSync, cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { Command, Option } from 'commander'
-import { parse, parseDocument } from 'yaml'
 import { inferSettingsFromBackups } from '../backup/describe-cluster.ts'
 import { detectConfigSettings } from '../cluster/vault/config-findings.ts'
 import { listMissedLimitWarnings } from '../drill/plan/missed-limits.ts'
@@ -15,9 +14,10 @@ import {
   type System,
 } from '../drill/plan/system.ts'
 import { withProgress } from '../lib/progress.ts'
-import { readFile } from '../lib/read-file.ts'
-import { replaceFile } from '../lib/replace-file.ts'
+import { readFile, readUserText, scanUserFile } from '../lib/read-file.ts'
+import { replaceUserText } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { parseYaml, readYamlValues } from '../lib/yaml.ts'
 import {
   formatProjectFile,
   type ImpliedSetting,
@@ -26,8 +26,7 @@ import {
   whyInvalid,
 } from '../project/init.ts'
 import { findContradictions, loadProject, PROJECT_FILE, type Project } from '../project/project.ts'
-import { readUserConfig } from '../project/user-config.ts'
-import { readText } from '../project/yaml-file.ts'
+import { readConfigFile } from '../project/user-config.ts'
 import { provideRunbook } from '../runbook/built-in.ts'
 import { resolveRunbook } from '../runbook/user-runbook.ts'
 import { inferSettingsFromValues } from '../sandbox/targets.ts'
@@ -106,7 +105,7 @@ async function init({ runbook, scenario, ci, shards, ...options }: Options): Pro
   else if (!(runbook || copy || ci) || Object.keys(options).length > 0)
     throw new WrongInput(`${PROJECT_FILE} exists already. Edit it, or run init in another folder`)
   if (runbook) addRunbook()
-  const ignored = existsSync('.gitignore') ? readText('.gitignore') : ''
+  const ignored = existsSync('.gitignore') ? scanUserFile('.gitignore') : ''
   if (!/^\/?reports\b/m.test(ignored)) appendFileSync('.gitignore', `${ignored && '\n'}reports/\n`)
   const project = loadProject(PROJECT_FILE)
   const contradictions = findContradictions(project)
@@ -144,10 +143,12 @@ async function planFirstScenario(
 }
 
 async function writeProject({ vaultConfig, helmValues, ...options }: Options) {
-  const ofConfig = takeFrom(vaultConfig, 'server.config', (text, file) =>
-    detectConfigSettings(readUserConfig(text, file)),
+  const ofConfig = takeFrom(vaultConfig, 'server.config', (file) =>
+    detectConfigSettings(readConfigFile(file)),
   )
-  const ofValues = takeFrom(helmValues, 'targets.kubernetes.values', inferSettingsFromValues)
+  const ofValues = takeFrom(helmValues, 'targets.kubernetes.values', (file) =>
+    readFile(file, inferSettingsFromValues),
+  )
   const ofBackups = await takeFromBackups(options)
   const sources = [
     [vaultConfig, ofConfig],
@@ -238,10 +239,10 @@ const IF_UNSET = {
 function takeFrom(
   file: string | undefined,
   pathKey: string,
-  inferSettings: (text: string, file: string) => readonly ImpliedSetting[],
+  inferSettings: (file: string) => readonly ImpliedSetting[],
 ): InitialSettings {
   if (file === undefined) return {}
-  const implied = readFile(file, inferSettings)
+  const implied = inferSettings(file)
   const path = relative('.', resolve(file))
   const nodes = implied.find(({ key }) => key === 'server.nodes')
   const why = nodes && whyInvalid(nodes.key, nodes.value)
@@ -278,7 +279,7 @@ function takeValid(file: string, implied: readonly ImpliedSetting[]): InitialSet
 }
 
 /** Matches an empty `runbook:` section, with the commented example that `init` wrote. */
-const EMPTY_SECTION = /^runbook: *(?:\r?\n|$)(?: +# folder: .*\r?\n)?/m
+const EMPTY_SECTION = /^runbook: *(?:\n|$)(?: +# folder: .*\n)?/m
 
 /** Writes the built-in runbook for the project's site, and returns what it has assumed. */
 function copyRunbook() {
@@ -302,17 +303,17 @@ function copyRunbook() {
 /** Adds `runbook.folder` to the project file, unless the file already has runbook settings. */
 function addRunbook(): void {
   const { platform, seal } = copyRunbook()
-  const text = readText(PROJECT_FILE)
+  const text = readUserText(PROJECT_FILE)
   const section = `runbook:\n  folder: ${COPY}\n`
   const edited = EMPTY_SECTION.test(text)
     ? text.replace(EMPTY_SECTION, section)
     : `${text}\n${section}`
   print(`Copied the built-in runbook to ${COPY}, for ${platform} and the ${seal} seal.`)
   print(`It is an example. Read what ${COPY}README.md assumes, adapt the copy, and drill it.`)
-  if (parse(text).runbook || parseDocument(edited).errors.length > 0) {
+  if (readYamlValues(text)[0]?.runbook || parseYaml(edited)[0].errors.length > 0) {
     print(`To use it, set "runbook.folder: ${COPY}" in ${PROJECT_FILE}.`)
     return
   }
-  replaceFile(PROJECT_FILE, edited)
+  replaceUserText(PROJECT_FILE, edited)
   print(`${PROJECT_FILE} now uses ${COPY}.`)
 }

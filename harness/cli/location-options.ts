@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import type { LocationOptions } from '../backup/locations/locations.ts'
 import { readDescriptor } from '../lib/descriptors.ts'
+import { decodeUserText } from '../lib/read-file.ts'
 import { say } from '../lib/say.ts'
 import { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -76,21 +77,23 @@ export function readAccess(
   return {
     endpoint: endpoint ?? (project && findStoreEndpoint(place, project.backups)),
     keys: {
-      passphrase: readKey('--passphrase-fd', passphraseFd),
+      // For GPG, a byte order mark or a carriage return is a part of the passphrase.
+      passphrase: readKey('--passphrase-fd', passphraseFd, true),
       identity: readKey('--identity-fd', identityFd),
     },
   }
 }
 
-function readKey(option: string, fd: number | undefined): Secret | undefined {
+function readKey(option: string, fd: number | undefined, asWritten = false): Secret | undefined {
   if (fd === undefined) return undefined
   const hint = `To pass a file, write "${option} 4 4< FILE". With npx or Docker, use standard input: "${option} 0 < FILE"`
-  let text: string
+  let bytes: Buffer
   try {
-    text = readDescriptor(fd)
+    bytes = readDescriptor(fd)
   } catch {
     throw new WrongInput(`the file descriptor of ${option} cannot be read. ${hint}`)
   }
+  const text = decodeUserText(bytes, `the input of ${option}`, { asWritten })
   if (text.trim() === '')
     throw new WrongInput(`the input on file descriptor ${fd} (${option}) is empty. ${hint}`)
   return new Secret(text)

@@ -1,4 +1,3 @@
-import { readFileSync, writeFileSync } from 'node:fs'
 import chalk from 'chalk'
 import { Command } from 'commander'
 import type { OperatorHost, Target } from '../cluster/target.ts'
@@ -7,6 +6,8 @@ import { findUnmetNeed } from '../drill/plan/needs.ts'
 import { describeOperator, findScenariosRunning } from '../drill/plan/procedures.ts'
 import type { Scenario } from '../drill/scenario/scenario.ts'
 import { align } from '../lib/columns.ts'
+import { readUserText } from '../lib/read-file.ts'
+import { replaceUserText } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { isExample, loadProject, PROJECT_FILE, type Project } from '../project/project.ts'
 import { GAP } from '../project/yaml-file.ts'
@@ -171,7 +172,7 @@ function write({ findings, needsSection }: FileImport, project: Project): void {
       '--write needs --as NAME to name the procedure; choose a new name, or one from "vault-drill runbook list"',
     )
   }
-  if (!needsSection) writeFileSync(file, mergeProposedEntries(readFileSync(file, 'utf8'), findings))
+  if (!needsSection) replaceUserText(file, mergeProposedEntries(readUserText(file), findings))
 }
 
 /** Describes the operator's host without a whole system, because the project may still have gaps. */

@@ -236,6 +236,6 @@ test('a test with --binary loads no package of the drills', () => {
   const { stdout, packages } = listLoaded(['snapshot', 'test', backup, '--binary', 'vault'])
   expect(stdout).toContain('report.html')
   expect(packages.join(' ')).toMatchInlineSnapshot(
-    `"b4a chalk commander events-universal fast-fifo fast-string-truncated-width fast-string-width fast-wrap-ansi fastest-levenshtein parse-duration pend streamx tar-stream text-decoder yaml yauzl zod"`,
+    `"@exodus b4a chalk commander events-universal fast-fifo fast-string-truncated-width fast-string-width fast-wrap-ansi fastest-levenshtein parse-duration pend streamx tar-stream text-decoder yaml yauzl zod"`,
   )
 })

@@ -9,13 +9,12 @@ import { readListenerLimits } from '../backup/upload.ts'
 import { inNewFolder } from '../cluster/snapshot/unpack.ts'
 import { getErrorMessage, isBug } from '../lib/error-message.ts'
 import { withProgress } from '../lib/progress.ts'
-import { readFile } from '../lib/read-file.ts'
 import { say } from '../lib/say.ts'
 import { maskCredentials } from '../lib/secret.ts'
 import { Clock, parseMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, type Project } from '../project/project.ts'
-import { readUserConfig } from '../project/user-config.ts'
+import { readConfigFile } from '../project/user-config.ts'
 import { readSections } from '../report/content.ts'
 import { publishMetrics, renderMetrics, renderResult } from '../report/metrics.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
@@ -125,7 +124,7 @@ async function runTest(named: string | undefined, options: Options) {
   const project = loadProject(options.project)
   const place = named ?? getLocation(project)
   const config = vaultConfig ?? project.server.config
-  const userConfig = config === undefined ? undefined : readFile(config, readUserConfig)
+  const userConfig = config === undefined ? undefined : readConfigFile(config)
   const limits = readListenerLimits(userConfig)
   const access = readAccess(place, options, project)
   const signal = createStopSignal()

@@ -1,10 +1,10 @@
 import parseDuration from 'parse-duration'
-import { parseAllDocuments, stringify } from 'yaml'
+import { stringify } from 'yaml'
 import { z } from 'zod'
 import { checkShape, Scalar } from '../lib/check-shape.ts'
 import { minutes } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { convertYaml } from '../lib/yaml.ts'
+import { convertYaml, parseYaml } from '../lib/yaml.ts'
 import type { UserAlerts } from '../spec/cluster-options.ts'
 import type { Replacement } from '../spec/replacement.ts'
 
@@ -102,7 +102,7 @@ function expandExpression({ expr }: Rule, recorded: readonly Rule[]): string {
 }
 
 function parseGroups(text: string): readonly Group[] {
-  return [...parseAllDocuments(text)].flatMap((document) => {
+  return parseYaml(text).flatMap((document) => {
     const [error] = document.errors
     if (error !== undefined) {
       const [{ line } = { line: 1 }] = error.linePos ?? []
@@ -111,7 +111,7 @@ function parseGroups(text: string): readonly Group[] {
         ? 'this is a template; name the file that was rendered from it'
         : /^groups:/.test(wrong)
           ? 'a second file begins here; write --- above it'
-          : error.message.split(' at line')[0]
+          : error.message
       throw new WrongInput(`line ${line}: ${problem}`)
     }
     return findGroups(convertYaml(document, text), [])

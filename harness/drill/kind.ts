@@ -1,6 +1,6 @@
-import { parseDocument } from 'yaml'
 import { z } from 'zod'
 import { formatMs } from '../lib/time.ts'
+import { readYamlValues } from '../lib/yaml.ts'
 import { flattenSettings } from '../project/user-config.ts'
 import { formatOffset } from '../report/moments.ts'
 import type { RunKind, ScenarioRun } from '../report/run-kind.ts'
@@ -58,7 +58,7 @@ function listInputLines({ cluster: { config, alerts }, run }: Plan) {
   const settings = flattenSettings(config).flatMap(({ name, value, line }) =>
     value === undefined ? [] : { place: `${config?.file}:${line}`, text: `${name} = ${value}` },
   )
-  const groups = (parseDocument(alerts?.rules ?? '').toJS() as Rules | null)?.groups ?? []
+  const groups = (readYamlValues(alerts?.rules ?? '')[0] as Rules | null)?.groups ?? []
   const rules = groups
     .flatMap(({ rules = [] }) => rules)
     .map((rule) => ({

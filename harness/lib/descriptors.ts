@@ -1,9 +1,10 @@
 import { closeSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { readPastLimit } from './read-file.ts'
 
 const O_CLOEXEC = 0o2000000
 
 /** The content, or the read error, of each descriptor that {@link hideFromChildren} closed. */
-const closed = new Map<number, string | Error>()
+const closed = new Map<number, Buffer | Error>()
 
 /**
  * Keeps child processes from inheriting these file descriptors or their duplicates. On Linux, Node
@@ -16,7 +17,7 @@ export function hideFromChildren(descriptors: readonly number[]): void {
   const exposed = listInheritable().filter((fd) => files.includes(identifyFile(fd) ?? ''))
   for (const fd of exposed) {
     try {
-      if (descriptors.includes(fd)) closed.set(fd, readFileSync(fd, 'utf8'))
+      if (descriptors.includes(fd)) closed.set(fd, readPastLimit(fd))
     } catch (error) {
       closed.set(fd, error as Error)
     }
@@ -30,11 +31,11 @@ export const listInheritable = (): readonly number[] =>
     .map(Number)
     .filter((fd) => fd > 2 && identifyFile(fd) !== undefined && isInheritable(fd))
 
-/** Reads a file descriptor to its end. @throws when it is not open for reading */
-export function readDescriptor(fd: number): string {
-  const text = closed.get(fd) ?? readFileSync(fd, 'utf8')
-  if (text instanceof Error) throw text
-  return text
+/** Reads the bytes of a text from a file descriptor. @throws when it is not open for reading */
+export function readDescriptor(fd: number): Buffer {
+  const bytes = closed.get(fd) ?? readPastLimit(fd)
+  if (bytes instanceof Error) throw bytes
+  return bytes
 }
 
 function identifyFile(fd: number): string | undefined {

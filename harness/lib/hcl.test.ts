@@ -49,7 +49,7 @@ test.each([
   ['deep lists', `a = ${'['.repeat(20_000)}`, /nested/],
   ['deep blocks', 'a {'.repeat(20_000), /nested/],
   ['deep labels', `${'a '.repeat(20_000)}{}`, /nested/],
-  ['interpolations in an open string', `a = "${`${OPEN}}`.repeat(1000)}`, /expected a setting/],
+  ['interpolations in an open string', `a = "${`${OPEN}}`.repeat(1000)}`, /not closed/],
   ['20 MB of text', ' '.repeat(20e6), /larger than/],
 ])('a file with %s is refused', (_, text, problem) => {
   expect(() => readHcl(text)).toThrow(problem)

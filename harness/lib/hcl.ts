@@ -1,3 +1,7 @@
+import { formatBytes } from './bytes.ts'
+import { describeCharacter, LOOKALIKE } from './characters.ts'
+import { INPUT_LIMITS } from './input-limits.ts'
+import { AS_WRITTEN, readFile } from './read-file.ts'
 import { WrongInput } from './wrong-input.ts'
 
 /**
@@ -24,39 +28,77 @@ const LABELS: readonly (readonly [RegExp, number])[] = [
   [/^(service_registration|user_lockout)$/, 1],
 ]
 
-/** These limits prevent a stack overflow in the parser. No real configuration comes near them. */
-const MAX_LENGTH = 1e6
-const MAX_DEPTH = 64
+const { hclBytes, nesting } = INPUT_LIMITS
 
-const SPACE = /(?:\s|#.*|\/\/.*|\/\*[\s\S]*?\*\/)*/y
 /**
- * Matches a heredoc, quoted string, identifier, number, punctuation, or the end of the input. The
- * branch for `${…}` requires a quote inside, because an unterminated string would otherwise cause
- * exponential backtracking.
+ * The syntax that the servers accept. The sandbox gets a rewritten file, so whatever this parser
+ * forgives, a drill would repair in silence.
+ */
+type Syntax = {
+  /** One run of spaces, or one comment. */
+  readonly space: RegExp
+  readonly name: RegExp
+  readonly assignment: string
+  readonly scalar: RegExp
+}
+
+const HCL: Syntax = {
+  space: /[ \t\r\n]+|(?:#|\/\/)[^\n]*|\/\*[\s\S]*?\*\//y,
+  name: /^["\p{L}_]/u,
+  assignment: '=',
+  scalar: /^(<<.*|".*|true|false|-?(0[xX][\da-fA-F]+|(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?))$/s,
+}
+
+const JSON_FORM: Syntax = {
+  space: /[ \t\r\n]+/y,
+  name: /^"/,
+  assignment: ':',
+  scalar: /^(".*|true|false|null|-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?)$/s,
+}
+
+/**
+ * Matches a heredoc, quoted string, identifier, number, punctuation, or the end of the input. Inside
+ * `${…}`, a string may have quotes and line breaks.
  */
 const TOKEN =
-  /<<-?(\w+)\r?\n[\s\S]*?\n[^\S\n]*\1(?!\w)|"(?:\\.|\$\{[^}$"\\\n]*"[^}$\n]*\}|[^"\\\n])*"|[\w+-][\w.+-]*|[{}[\],=:]|$/y
+  /<<-?(\w+)\r?\n(?:[\s\S]*?\n)??[ \t]*\1(?=\r*\n)|"(?:\\.|\$\{(?:[^{}]|\{[^{}]*\})*\}|\$(?!\{)|[^"$\\\n])*"|[\p{L}\d_.+-]+|[{}[\],=:]|$/uy
 
-const SCALAR = /^(<<[\s\S]*|"[\s\S]*|true|false|null|[+-]?\d[\d.]*(e[+-]?\d+)?|0x[\da-f]+)$/i
+const ESCAPE = /\\([abfnrtv\\"]|[0-7]{3}|x[\da-fA-F]{2}|u[\da-fA-F]{4}|U[\da-fA-F]{8})/g
 
 /** Parses a configuration. @throws {HclError} with the line of a syntax error */
 export function readHcl(text: string): { readonly settings: readonly ConfigSetting[] } {
-  if (text.length > MAX_LENGTH) throw new HclError(1, 'the file is larger than 1 MB')
-  const tokens = new Tokens(text)
-  const settings = readSettings(tokens, tokens.skip('{') ? '}' : '', 0)
+  if (Buffer.byteLength(text) > hclBytes)
+    throw new HclError(1, `the file is larger than ${formatBytes(hclBytes)}`)
+  const tokens = new Tokens(text, /^\s*\{/.test(text) ? JSON_FORM : HCL)
+  const settings = readSettings(
+    tokens,
+    tokens.syntax === JSON_FORM && tokens.skip('{') ? '}' : '',
+    0,
+  )
   if (!tokens.is('')) throw new HclError(tokens.line, 'unexpected text after the closing brace')
   return { settings }
+}
+
+/** Reads the file of an ACL policy. @throws {WrongInput} with the line of a syntax error */
+export function readPolicyFile(path: string): string {
+  const check = (text: string) => {
+    readHcl(text)
+    return text
+  }
+  return readFile(path, check, AS_WRITTEN)
 }
 
 /** A tokenizer with one token of lookahead. `line` is the line of that token. */
 class Tokens {
   line = 1
+  readonly syntax: Syntax
   readonly #text: string
   #at = 0
   #token = ''
 
-  constructor(text: string) {
+  constructor(text: string, syntax: Syntax) {
     this.#text = text
+    this.syntax = syntax
     this.next()
   }
 
@@ -74,14 +116,32 @@ class Tokens {
   /** Advances, and returns the previous token. */
   next(): string {
     const last = this.#token
-    const space = this.#match(SPACE) ?? ''
-    this.#at += space.length
-    this.line += `${last}${space}`.split('\n').length - 1
+    const from = this.#at - last.length
+    while (this.#match(this.syntax.space)) this.#at = this.syntax.space.lastIndex
+    this.line += this.#text.slice(from, this.#at).split('\n').length - 1
     const token = this.#match(TOKEN)
-    if (token === undefined) throw new HclError(this.line, 'expected a setting')
+    if (token === undefined) throw new HclError(this.line, this.#explain())
+    if (token.startsWith('"') && token.replaceAll(ESCAPE, '').includes('\\'))
+      throw new HclError(this.line, 'a string has an unknown escape; write a backslash as \\\\')
     this.#at += token.length
     this.#token = token
     return last
+  }
+
+  /** Says why no token begins here. */
+  #explain(): string {
+    const [rest = ''] = this.#text.slice(this.#at).split('\n', 1)
+    // A string that ends with a typographic quote is not closed.
+    const [odd] = (rest.startsWith('"') ? LOOKALIKE : /^[^ -~]/u).exec(rest) ?? []
+    if (odd !== undefined) {
+      const { name, wayOut } = describeCharacter(odd)
+      return `the server refuses ${name}; ${wayOut}`
+    }
+    if (/^(#|\/[/*])/.test(rest) && this.syntax === JSON_FORM) return 'JSON has no comments'
+    if (rest.startsWith('"')) return 'the string is not closed'
+    if (rest.startsWith('<<'))
+      return 'the heredoc needs its end marker on a line of its own, with a line break'
+    return rest.startsWith("'") ? 'a string needs double quotes' : 'expected a setting'
   }
 
   #match(pattern: RegExp): string | undefined {
@@ -96,24 +156,27 @@ function readSettings(tokens: Tokens, end: '}' | '', depth: number, from = 1): C
   while (!tokens.skip(end)) {
     if (tokens.is('')) throw new HclError(from, 'the block that begins here is not closed')
     for (const each of readSetting(tokens, depth).flatMap(liftLabels)) settings.push(each)
-    tokens.skip(',')
+    if (!tokens.skip(',') && tokens.syntax === JSON_FORM && !tokens.is(/^\}?$/))
+      throw new HclError(tokens.line, 'a comma is missing before this setting')
   }
   return settings
 }
 
 function readSetting(tokens: Tokens, depth: number): ConfigSetting[] {
-  const { line } = tokens
+  const { line, syntax } = tokens
   const names: string[] = []
-  let isQuoted = false
-  while (tokens.is(/^["\w]/)) {
-    isQuoted = tokens.is(/^"/)
-    names.push(unquoteHcl(tokens.next()))
-  }
+  while (tokens.is(syntax.name)) names.push(unquoteHcl(tokens.next()))
   const [name, ...labels] = names
   if (name === undefined) throw new HclError(line, 'expected a setting')
   const shortName = name.slice(0, 100)
-  if (tokens.is('=') || (isQuoted && tokens.is(':'))) tokens.next()
-  else if (!tokens.is('{')) throw new HclError(line, `"=" is missing after ${shortName}`)
+  const isAssigned = labels.length === 0 && tokens.skip(syntax.assignment)
+  if (!isAssigned && !(syntax === HCL && tokens.is('{'))) {
+    const isBlock = syntax === HCL && tokens.skip('=') && tokens.is('{')
+    const problem = isBlock
+      ? 'a block with a label has no "="'
+      : `"${syntax.assignment}" is missing after ${shortName}`
+    throw new HclError(line, problem)
+  }
   const nest = (inner: Value, label: string) => ({
     settings: [{ name: label, labels: [], line, ...inner }],
   })
@@ -132,20 +195,22 @@ function liftLabels(block: ConfigSetting): ConfigSetting[] {
 
 /** Reads one value, or several for a list of blocks, which is how JSON repeats a block. */
 function readValues(tokens: Tokens, name: string, depth: number): Value[] {
-  if (depth > MAX_DEPTH) {
-    throw new HclError(tokens.line, `${name} is nested more than ${MAX_DEPTH} levels deep`)
+  if (depth > nesting) {
+    throw new HclError(tokens.line, `${name} is nested more than ${nesting} levels deep`)
   }
   const { line } = tokens
   if (tokens.skip('{')) return [{ settings: readSettings(tokens, '}', depth + 1, line) }]
   if (!tokens.skip('[')) {
-    if (tokens.is(SCALAR)) return [{ value: tokens.next() }]
+    if (tokens.is(tokens.syntax.scalar)) return [{ value: tokens.next() }]
     const problem = `the value of ${name} must be a number or a quoted string`
     throw new HclError(tokens.line, problem)
   }
   const list: Value[] = []
   while (!tokens.skip(']')) {
+    if (tokens.skip(',')) continue
     for (const each of readValues(tokens, name, depth + 1)) list.push(each)
-    tokens.skip(',')
+    if (tokens.syntax === HCL && !tokens.is(/^[,\]]$/))
+      throw new HclError(tokens.line, `a comma or "]" is missing in the list of ${name}`)
   }
   if (list.some(({ settings }) => settings)) return list
   return [{ value: `[${list.map(({ value }) => value).join(', ')}]` }]

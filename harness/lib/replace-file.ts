@@ -8,6 +8,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs'
+import { scanUserFile } from './read-file.ts'
 import { store } from './storage.ts'
 
 /**
@@ -36,6 +37,10 @@ function replace(path: string, content: string | Buffer): void {
     }
   }
 }
+
+/** Replaces a user's file with the edited result of `readUserText`, and keeps its line ends. */
+export const replaceUserText = (path: string, text: string): void =>
+  replaceFile(path, /^.*\r\n/.test(scanUserFile(path)) ? text.replaceAll('\n', '\r\n') : text)
 
 /** Writes a value as indented JSON, atomically. */
 export const writeJson = (path: string, value: unknown): void =>

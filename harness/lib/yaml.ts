@@ -1,6 +1,116 @@
-import { type Alias, type Document, visit } from 'yaml'
+/** Parses the YAML of a user, within the limits of an input, and in linear time. */
+
+import {
+  type Alias,
+  Composer,
+  CST,
+  type Document,
+  type DocumentOptions,
+  type ErrorCode,
+  isScalar,
+  Lexer,
+  LineCounter,
+  type ParseOptions,
+  Parser,
+  type SchemaOptions,
+  visit,
+  YAMLParseError,
+} from 'yaml'
+import { formatBytes } from './bytes.ts'
+import { describeCharacter } from './characters.ts'
 import { getErrorMessage } from './error-message.ts'
+import { INPUT_LIMITS, isDeeperThan } from './input-limits.ts'
 import { WrongInput } from './wrong-input.ts'
+
+const { nesting, yamlAliases, yamlBytes } = INPUT_LIMITS
+const TOO_DEEP = `the YAML is nested more than ${nesting} levels deep`
+
+/**
+ * Parses each document of a text. A syntax error is in the `errors` of its document, with `linePos`.
+ * A text without a document gives an empty one.
+ * @throws {WrongInput} past a limit of size, nesting or aliases
+ */
+export function parseYaml(
+  text: string,
+  options: ParseOptions & DocumentOptions & SchemaOptions = {},
+): readonly [Document.Parsed, ...Document.Parsed[]] {
+  if (Buffer.byteLength(text) > yamlBytes)
+    throw new WrongInput(
+      `the YAML is larger than ${formatBytes(yamlBytes)}; keep only what concerns Vault`,
+    )
+  const { lineCounter = new LineCounter(), uniqueKeys = true } = options
+  // The library compares each key with all earlier ones.
+  const composer = new Composer({ logLevel: 'error', ...options, uniqueKeys: false })
+  const documents = [...composer.compose(readTokens(text, lineCounter), true, text.length)]
+  for (const document of documents) {
+    // A wrong space comes first, because it causes the other errors.
+    document.errors = [
+      ...findWrongSpace(document, text),
+      ...document.errors,
+      ...(uniqueKeys ? findRepeatedKey(document) : []),
+    ].slice(0, 1)
+    for (const error of document.errors) error.linePos = [lineCounter.linePos(error.pos[0])]
+  }
+  return documents as [Document.Parsed]
+}
+
+/** Checks the limits while the parser runs, so that an absurd file is refused early. */
+function* readTokens(text: string, lines: LineCounter): Generator<CST.Token> {
+  const parser = new Parser(lines.addNewLine)
+  const refuse = (problem: string) =>
+    new WrongInput(`line ${lines.linePos(parser.offset).line}: ${problem}`)
+  let references = 0
+  let isScalarText = false
+  lines.addNewLine(0)
+  for (const lexeme of new Lexer().lex(text)) {
+    yield* parser.next(lexeme)
+    // The stack also has the document and a scalar.
+    if (parser.stack.length > nesting + 2) throw refuse(TOO_DEEP)
+    if (!isScalarText && /^[&*]/.test(lexeme) && ++references > yamlAliases)
+      throw refuse(`the YAML has more than ${yamlAliases} anchors and aliases`)
+    isScalarText = lexeme === CST.SCALAR
+  }
+  yield* parser.end()
+}
+
+/** A space that is not ASCII, where YAML needs a plain one. It would become a part of a key or a value. */
+const WRONG_SPACE = /(?:[^\S\n\r\t ]|[\u200B\u2060])(?:(?=[#:]|$)|(?<=(?:^[ \t]*-?|:).))/m
+
+function findWrongSpace(document: Document, text: string): readonly YAMLParseError[] {
+  const errors: YAMLParseError[] = []
+  visit(document, {
+    Scalar(_, { type, range }) {
+      const [from = 0, to = 0] = range ?? []
+      const found = type === 'PLAIN' && WRONG_SPACE.exec(text.slice(from, to))
+      if (!found) return undefined
+      const { name, wayOut } = describeCharacter(found[0])
+      const message = `YAML takes ${name} for text; ${wayOut}`
+      errors.push(createError(from + found.index, 'UNEXPECTED_TOKEN', message))
+      return visit.BREAK
+    },
+  })
+  return errors
+}
+
+function findRepeatedKey(document: Document): readonly YAMLParseError[] {
+  const errors: YAMLParseError[] = []
+  visit(document, {
+    Map(_, { items }) {
+      const seen = new Set<unknown>()
+      for (const key of items.map((pair) => pair.key).filter(isScalar)) {
+        if (seen.has(key.value))
+          errors.push(createError(key.range?.[0] ?? 0, 'DUPLICATE_KEY', 'Map keys must be unique'))
+        seen.add(key.value)
+        if (errors.length > 0) return visit.BREAK
+      }
+      return undefined
+    },
+  })
+  return errors
+}
+
+const createError = (offset: number, code: ErrorCode, message: string) =>
+  new YAMLParseError([offset, offset + 1], code, message)
 
 /**
  * Converts a parsed YAML document into a plain value without cycles.
@@ -10,17 +120,31 @@ import { WrongInput } from './wrong-input.ts'
 export function convertYaml(document: Document, text: string): ReturnType<Document['toJS']> {
   const refuse = ({ range }: Alias | Document, problem: string) =>
     new WrongInput(`line ${text.slice(0, range?.[0] ?? 0).split('\n').length}: ${problem}`)
+  const anchors = new Map<string, unknown>()
   visit(document, {
+    Value(_, node) {
+      if (node.anchor !== undefined) anchors.set(node.anchor, node)
+    },
     Alias(_, alias, ancestors) {
       const { source } = alias
-      const target = alias.resolve(document)
+      const target = anchors.get(source)
       if (target === undefined) throw refuse(alias, `*${source} has no anchor &${source} above it`)
-      if (ancestors.includes(target)) throw refuse(alias, `*${source} is inside its own anchor`)
+      if (ancestors.some((each) => each === target))
+        throw refuse(alias, `*${source} is inside its own anchor`)
     },
   })
   try {
-    return document.toJS()
+    const value = document.toJS()
+    // Aliases can nest a value deeper than its text.
+    if (isDeeperThan(nesting, value)) throw new Error(TOO_DEEP)
+    return value
   } catch (error) {
     throw refuse(document, `in the document that begins here: ${getErrorMessage(error)}`)
   }
 }
+
+/** Returns the value of each document that has no syntax error. @throws {WrongInput} */
+export const readYamlValues = (text: string): readonly ReturnType<Document['toJS']>[] =>
+  parseYaml(text, { merge: true })
+    .filter(({ errors }) => errors.length === 0)
+    .map((document) => convertYaml(document, text))

@@ -2,6 +2,7 @@ import { existsSync, globSync, realpathSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { HOME } from '../lib/files.ts'
 import { HclError, readHcl } from '../lib/hcl.ts'
+import { scanUserFile } from '../lib/read-file.ts'
 import { formatMs, hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { NodeCount } from '../spec/cluster-options.ts'
@@ -18,7 +19,7 @@ import { resolveNetwork } from './network.ts'
 import { requireOwnProject } from './ownership.ts'
 import { ProjectFile, SANDBOXES } from './schema.ts'
 import { resolveSitePaths } from './site-paths.ts'
-import { type KeyPath, readText, readYamlFile, type YamlKeys } from './yaml-file.ts'
+import { type KeyPath, readYamlFile, type YamlKeys } from './yaml-file.ts'
 
 export const PROJECT_FILE = 'vault-drill.yaml'
 
@@ -245,7 +246,7 @@ export const resolveSiteNames = (project: Project): SiteNames => ({
 /** Parses `server.config`. A syntax error is reported only by the commands that need the file. */
 function peekConfig({ server }: Project) {
   try {
-    return readHcl(server.config ? readText(server.config) : '')
+    return readHcl(server.config ? scanUserFile(server.config) : '')
   } catch (error) {
     if (error instanceof HclError) return undefined
     throw error

@@ -63,10 +63,7 @@ test.each([
     'has the port of api_addr',
     `api_addr = "https://v:8300"${LISTENER}\nlistener "tcp" { address = ":8300" }`,
   ],
-  [
-    'is in a list',
-    '"listener": { "tcp": [{ "address": "localhost:8202" }, { "address": ":8300" }] }',
-  ],
+  ['is in a list', 'listener { tcp = [{ address = "localhost:8202" }, { address = ":8300" }] }'],
 ])('the listener of the clients %s', (_, text) => {
   expect(listListeners(read(RAFT + text))[0]).toMatchObject({ port: 8300, clusterPort: 8301 })
 })

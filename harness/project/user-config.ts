@@ -1,9 +1,14 @@
 import { type ConfigSetting, HclError, readHcl, unquoteHcl } from '../lib/hcl.ts'
+import { AS_WRITTEN, readFile } from '../lib/read-file.ts'
 import { hasCredential, isSecretName } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { ClusterOptions, UserConfig } from '../spec/cluster-options.ts'
 
 /** Parses and queries the user's server configuration. `adapt-config.ts` makes all changes. */
+
+/** Reads the file of a server configuration. @throws {WrongInput} see {@link readUserConfig} */
+export const readConfigFile = (path: string): UserConfig =>
+  readFile(path, readUserConfig, AS_WRITTEN)
 
 /**
  * Parses a server configuration. Secret values are dropped, because plans store the result.

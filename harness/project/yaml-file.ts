@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import {
   type Document,
   isMap,
@@ -6,13 +5,16 @@ import {
   isScalar,
   isSeq,
   LineCounter,
-  parseDocument,
+  type Pair,
   visit,
+  type YAMLMap,
 } from 'yaml'
 import { z } from 'zod'
 import { getErrorMessage } from '../lib/error-message.ts'
 import { suggestName } from '../lib/nearest.ts'
+import { readFile } from '../lib/read-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { convertYaml, parseYaml } from '../lib/yaml.ts'
 
 /** The path to a value, such as `['objectives', 'rto']`. */
 export type KeyPath = readonly PropertyKey[]
@@ -39,13 +41,15 @@ export type YamlKeys = {
  */
 export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): YamlFile<Value> {
   const lineCounter = new LineCounter()
-  const document = parseDocument(readText(path), { lineCounter, prettyErrors: false, merge: true })
+  const { text, document, second } = readFile(path, (text) => {
+    const [document, second] = parseYaml(text, { lineCounter, merge: true })
+    return { text, document, second }
+  })
   const nameLine = (offset = 0) => `${path}:${lineCounter.linePos(offset).line}`
   const [error] = document.errors
-  if (error !== undefined) {
-    const why = error.code === 'MULTIPLE_DOCS' ? 'expected one YAML document' : error.message
-    throw new WrongInput(`${nameLine(error.pos[0])}: ${why}`)
-  }
+  if (error !== undefined) throw new WrongInput(`${nameLine(error.pos[0])}: ${error.message}`)
+  if (second !== undefined)
+    throw new WrongInput(`${nameLine(second.range[0])}: expected one YAML document`)
   const unquoted = findUnquoted(document)
   if (unquoted !== undefined) {
     // The value may be a secret, so the message does not quote it.
@@ -61,9 +65,9 @@ export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): Yam
   }
   let content: unknown
   try {
-    content = withoutNull(document.toJS()) ?? {}
+    content = withoutNull(convertYaml(document, text)) ?? {}
   } catch (cause) {
-    throw new WrongInput(`${path}: ${getErrorMessage(cause)}`, { cause }) // too many aliases
+    throw new WrongInput(`${path}: ${getErrorMessage(cause)}`, { cause })
   }
   const parsed = schema.safeParse(content, { reportInput: true })
   const findLine = (keys: KeyPath) =>
@@ -75,21 +79,14 @@ export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): Yam
   throw new WrongInput(mistakes.map(({ keys, why }) => `${citeKey(keys)}: ${why}`).join('\n'))
 }
 
-/** @throws {WrongInput} with the path and the reason */
-export function readText(path: string): string {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch (cause) {
-    throw new WrongInput(`${path} cannot be read: ${getErrorMessage(cause)}`, { cause })
-  }
-}
-
 /** Returns the offset of a value that YAML reads as an undefined alias or an unknown tag. */
 function findUnquoted(document: Document): number | undefined {
   let offset = document.warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED')?.pos[0]
+  const anchors = new Set<string | undefined>()
   visit(document, {
-    Alias(_, alias) {
-      if (alias.resolve(document) === undefined) offset ??= alias.range?.[0]
+    Value: (_, { anchor }) => void anchors.add(anchor),
+    Alias(_, { source, range }) {
+      if (!anchors.has(source)) offset ??= range?.[0]
     },
   })
   return offset
@@ -122,8 +119,17 @@ function findKeyOffset(node: unknown, [key, ...rest]: KeyPath): number | undefin
     return findKeyOffset(item, rest) ?? (isNode(item) ? item.range?.[0] : undefined)
   }
   if (!isMap(node) || key === undefined) return undefined
-  const pair = node.items.find((each) => isScalar(each.key) && String(each.key.value) === key)
+  const pair = indexPairs(node).get(key)
   return findKeyOffset(pair?.value, rest) ?? (isScalar(pair?.key) ? pair.key.range?.[0] : undefined)
+}
+
+const indexes = new WeakMap<YAMLMap, ReadonlyMap<PropertyKey, Pair>>()
+
+/** Returns the pairs of a map by key. A search for each of many mistakes would take quadratic time. */
+function indexPairs(map: YAMLMap): ReadonlyMap<PropertyKey, Pair> {
+  const index = indexes.get(map) ?? new Map(map.items.map((pair) => [String(pair.key), pair]))
+  indexes.set(map, index)
+  return index
 }
 
 type Mistake = { readonly keys: KeyPath; readonly why: string }

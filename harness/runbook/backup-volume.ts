@@ -1,9 +1,9 @@
 /** Finds out from a project's files whether `backups.location` is in a Kubernetes volume. */
 
 import { dirname } from 'node:path'
-import { parseAllDocuments } from 'yaml'
 import { DATA_MOUNTS, findClaimFolders, isInside, type PodMounts } from '../cluster/claims.ts'
 import type { OperatorHost } from '../cluster/target.ts'
+import { readYamlValues } from '../lib/yaml.ts'
 import { addNamedFiles } from './files.ts'
 import { readMarkdown } from './procedure.ts'
 import { hasNeed } from './procedure-table.ts'
@@ -46,8 +46,7 @@ const listPods = ({ procedures, project }: UserRunbook): readonly PodMounts[] =>
       ),
     )
     .filter((text) => text.includes('persistentVolumeClaim'))
-    .flatMap((text) => parseAllDocuments(text))
-    .flatMap((document) => (document.errors[0] ? [] : findPods(document.toJS())))
+    .flatMap((text) => findPods(readYamlValues(text)))
 
 /** Returns the pod templates of an object, which a CronJob has at a depth of five. */
 function findPods(value: unknown): readonly PodMounts[] {

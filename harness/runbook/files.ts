@@ -7,6 +7,7 @@
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { type File, HOME } from '../lib/files.ts'
+import { scanUserFile } from '../lib/read-file.ts'
 import {
   belongsToVaultDrill,
   decideFolders,
@@ -107,7 +108,7 @@ export function addNamedFiles(commands: readonly string[], startFolder: string):
       const candidates = listCandidatePaths(word, startFolder, scriptFolder)
       const file = candidates.find((path) => isFileUpTo(path, SCRIPT_LIMIT_BYTES))
       if (file === undefined || !mayBeCode(file)) continue
-      folderByScript.set(readFileSync(file, 'utf8'), dirname(file))
+      folderByScript.set(scanUserFile(file), dirname(file))
     }
   }
   return [...folderByScript.keys()]
@@ -115,7 +116,7 @@ export function addNamedFiles(commands: readonly string[], startFolder: string):
 
 /** Returns the text of a file, or `undefined` if the path is not a regular file of at most 1 MB. */
 export const readIfFile = (path: string): string | undefined =>
-  isFileUpTo(path, SCRIPT_LIMIT_BYTES) ? readFileSync(path, 'utf8') : undefined
+  isFileUpTo(path, SCRIPT_LIMIT_BYTES) ? scanUserFile(path) : undefined
 
 function isFileUpTo(path: string, limitBytes: number): boolean {
   if (!existsSync(path)) return false

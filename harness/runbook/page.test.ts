@@ -118,7 +118,7 @@ const BLOCK = '```sh\nCOMMAND-1\n```'
 
 test.each([
   ['front matter', `---\n# Ours\nexample: |\n${indent(BLOCK, '  ')}\n---\n`, []],
-  ['front matter after a BOM', `\uFEFF---\na: |\n${indent(BLOCK, '  ')}\n...\n`, []],
+  ['front matter that ends with dots', `---\na: |\n${indent(BLOCK, '  ')}\n...\n`, []],
   ['text between two rules', `---\nRun this:\n${BLOCK}\n---\n`, ['COMMAND-1']],
   ['an element without display', `<p style="display: none">\n\n${BLOCK}`, []],
   ['a hidden element, after an inner one', `<div hidden><div></div>\n\n${BLOCK}`, []],

@@ -5,8 +5,11 @@
  */
 
 import type { MarkdownIt, StateBlock, Token } from 'markdown-it'
-import { isMap, parseDocument } from 'yaml'
+import { isMap } from 'yaml'
+import { INPUT_LIMITS } from '../lib/input-limits.ts'
 import { loadOnUse } from '../lib/load-on-use.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { parseYaml } from '../lib/yaml.ts'
 import { mentionsTime } from './durations.ts'
 
 /** A heading, a code block, or consecutive lines of text. */
@@ -34,8 +37,19 @@ export type Container = {
   readonly number?: number
 }
 
-/** Returns the blocks of a page in file order, without front matter and comments. */
+/** The page that was parsed last. Reading one procedure asks for it many times. */
+let last: { readonly markdown: string; readonly blocks: readonly PageBlock[] } | undefined
+
+/**
+ * Returns the blocks of a page in file order, without front matter and comments.
+ * @throws {WrongInput} with the line, if its lists and quotes are nested too deeply
+ */
 export function readPage(markdown: string): readonly PageBlock[] {
+  if (last?.markdown !== markdown) last = { markdown, blocks: parsePage(markdown) }
+  return last.blocks
+}
+
+function parsePage(markdown: string): readonly PageBlock[] {
   const tokens = getParser().parse(blankFrontMatter(markdown), {})
   const blocks: PageBlock[] = []
   const nextNumbers: number[] = []
@@ -75,9 +89,15 @@ export function readPage(markdown: string): readonly PageBlock[] {
         hiding = trackHiding(hiding, listHtml(token).join(''), line)
         break
     }
+    if (containers.length > nesting)
+      throw new WrongInput(
+        `line ${line}: lists and quotes are nested more than ${nesting} levels deep`,
+      )
   }
   return blocks
 }
+
+const { nesting } = INPUT_LIMITS
 
 type Place = Pick<PageBlock, 'line' | 'containers'>
 
@@ -87,7 +107,8 @@ let parser: MarkdownIt | undefined
 function getParser(): MarkdownIt {
   if (parser !== undefined) return parser
   // Without tables, each row stays one line of text.
-  parser = markdownIt()({ html: true }).disable('table')
+  // The parser drops what is below `maxNesting`, and counts two levels for each list.
+  parser = markdownIt()({ html: true, maxNesting: 2 * nesting + 4 }).disable('table')
   parser.block.ruler.before('list', 'note', parseNote, { alt: ['paragraph', 'blockquote'] })
   return parser
 }
@@ -127,12 +148,10 @@ const blank = (text: string): string => text.replaceAll(/[^\n]/g, '')
 
 /** As for MkDocs and GitHub, text between two `---` lines is front matter if it is a YAML map. */
 const blankFrontMatter = (markdown: string): string =>
-  markdown
-    .replace(/^\uFEFF/, '')
-    .replace(/^---[ \t]*\n(.*?\n)(?:---|\.\.\.)[ \t]*(?=\n|$)/s, (all, yaml: string) => {
-      const { errors, contents } = parseDocument(yaml, { uniqueKeys: false })
-      return errors.length === 0 && isMap(contents) ? blank(all) : all
-    })
+  markdown.replace(/^---[ \t]*\n(.*?\n)(?:---|\.\.\.)[ \t]*(?=\n|$)/s, (all, yaml: string) => {
+    const [{ errors, contents }] = parseYaml(yaml, { uniqueKeys: false })
+    return errors.length === 0 && isMap(contents) ? blank(all) : all
+  })
 
 function readCode({ type, content, info }: Token, place: Place): PageBlock {
   const lines = content === '' ? [] : content.replace(/\n$/, '').split('\n')

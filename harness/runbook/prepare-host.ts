@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createSecretsClient, KEY_SHARES_SECRET } from '../cluster/aws/aws.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -7,6 +6,7 @@ import { seedSecrets } from '../cluster/seed-secrets.ts'
 import { PATH, type Shell } from '../cluster/shell.ts'
 import { VaultError } from '../cluster/vault/api.ts'
 import { type File, HOME } from '../lib/files.ts'
+import { readPolicyFile } from '../lib/hcl.ts'
 import { shellQuote } from '../lib/quoted.ts'
 import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
@@ -100,7 +100,7 @@ function listTokens(runbook?: UserRunbook): readonly (Token & { readonly path: s
 
 async function makeToken(cluster: Cluster, { name, policy, period }: Token): Promise<Secret> {
   const root = cluster.vault('balancer')
-  const body = { policy: readFileSync(policy, 'utf8') }
+  const body = { policy: readPolicyFile(policy) }
   await root.call('PUT', `sys/policies/acl/${name}`, { body }).catch((cause) => {
     if (!(cause instanceof VaultError && cause.status === 400)) throw cause
     throw new WrongInput(`${policy}: the server refuses this policy: ${cause.errors.join('; ')}`)

@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs'
 import { basename, dirname, extname, relative } from 'node:path'
+import { readFile } from '../lib/read-file.ts'
 import type { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { readDuration } from './durations.ts'
@@ -97,14 +97,12 @@ export type Jump = { readonly step: number; readonly printed: string }
  */
 type Preparation = { readonly step: ProcedureStep; readonly isOnlyForShamir: boolean }
 
-/** @throws {WrongInput} when the file cannot be read. */
-export function readMarkdown(path: string): string {
-  try {
-    return readFileSync(path, 'utf8').replaceAll(/\r\n?/g, '\n')
-  } catch (cause) {
-    throw new WrongInput(`the procedure file ${path} is missing or unreadable`, { cause })
-  }
-}
+/** Reads a page. @throws {WrongInput} if it cannot be read, or is past a limit */
+export const readMarkdown = (path: string): string =>
+  readFile(path, (text) => {
+    readPage(text)
+    return text
+  })
 
 /** Returns a relative path for a file below the working directory, or else `path` unchanged. */
 export function shortenPath(path: string): string {

@@ -1,16 +1,16 @@
 /** The connection settings of the user's cluster: the project file, then the variables of the Vault CLI. */
 
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readdirSync, statSync } from 'node:fs'
 import { BlockList, isIP } from 'node:net'
 import { join } from 'node:path'
 import { createSecureContext, getCACertificates } from 'node:tls'
 import { getErrorMessage } from '../lib/error-message.ts'
 import type { Endpoint } from '../lib/http.ts'
+import { readUserText, scanUserFile } from '../lib/read-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { getClusterEntry } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
 import { Namespace } from '../project/schema.ts'
-import { readText } from '../project/yaml-file.ts'
 
 type Env = NodeJS.ProcessEnv
 
@@ -34,7 +34,7 @@ export function resolveEndpoints(
     if (!hasTls) return plain
     return {
       ...plain,
-      ca: entry.ca === undefined ? readAuthorities(env) : readText(entry.ca),
+      ca: entry.ca === undefined ? readAuthorities(env) : readUserText(entry.ca),
       servername: readSetting(env, 'TLS_SERVER_NAME') ?? (isIP(host) ? '' : host),
       client: readClientCertificate(env),
     }
@@ -68,17 +68,15 @@ function readSetting(env: Env, setting: string, read = (value: string) => value)
   }
 }
 
-const readPem = (path: string): string => readFileSync(path, 'utf8')
-
 function readAuthorities(env: Env): string {
   const readFolder = (folder: string) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' })
       .map((name) => join(folder, name))
       .filter((path) => statSync(path).isFile())
-      .map(readPem)
+      .map(scanUserFile)
       .join('\n')
   const pem =
-    readSetting(env, 'CACERT', readPem) ??
+    readSetting(env, 'CACERT', readUserText) ??
     readSetting(env, 'CACERT_BYTES') ??
     readSetting(env, 'CAPATH', readFolder) ??
     [...new Set([...getCACertificates(), ...getCACertificates('system')])].join('\n')
@@ -93,8 +91,8 @@ function readAuthorities(env: Env): string {
 }
 
 function readClientCertificate(env: Env): Endpoint['client'] {
-  const cert = readSetting(env, 'CLIENT_CERT', readPem)
-  const key = readSetting(env, 'CLIENT_KEY', readPem)
+  const cert = readSetting(env, 'CLIENT_CERT', readUserText)
+  const key = readSetting(env, 'CLIENT_KEY', readUserText)
   if (cert === undefined && key === undefined) return undefined
   const expected =
     'VAULT_CLIENT_CERT and VAULT_CLIENT_KEY must name a PEM certificate and its unencrypted key'

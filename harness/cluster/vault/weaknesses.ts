@@ -1,5 +1,5 @@
-import { parse } from 'yaml'
 import type { ConfigSetting } from '../../lib/hcl.ts'
+import { readYamlValues } from '../../lib/yaml.ts'
 import { chooseScheme } from '../../project/network.ts'
 import {
   allowsGenerateRoot,
@@ -52,7 +52,7 @@ const inConfig =
 const inValues =
   (find: (server: ReturnType<typeof parse>, nodes: number) => ReturnType<Find>): Find =>
   ({ values, nodes = 3 }) =>
-    values ? find(parse(values)?.server ?? {}, nodes) : []
+    values ? find(readYamlValues(values)[0]?.server ?? {}, nodes) : []
 
 /** The known weaknesses of a configuration, by the scenario (and its options) that shows them. */
 const WEAKNESSES = {

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { OnResponse } from '../../cluster/pod.ts'
@@ -8,6 +7,7 @@ import { settleAll } from '../../lib/all-or-none.ts'
 import type { File } from '../../lib/files.ts'
 import { JsonLines } from '../../lib/json-lines.ts'
 import { quoteLastLines } from '../../lib/quote-lines.ts'
+import { scanUserFile } from '../../lib/read-file.ts'
 import { replaceFile } from '../../lib/replace-file.ts'
 import { ignoreTimeout, NotYet, until } from '../../lib/until.ts'
 import type { Deployments } from '../../runbook/stubs/applications.ts'
@@ -236,4 +236,4 @@ export class Applications implements Deployments {
 
 /** Whether the scripts set up TLS certificate auth. No relay can forward such a login. */
 const hasCertificateLogin = ({ setup, deploy }: Application): boolean =>
-  [setup, deploy].some((path) => path && /auth\/\S+\/certs\//.test(readFileSync(path, 'utf8')))
+  [setup, deploy].some((path) => path && /auth\/\S+\/certs\//.test(scanUserFile(path)))

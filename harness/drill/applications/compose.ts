@@ -5,8 +5,9 @@ import { dirname, join, posix } from 'node:path'
 import { parseEnv } from 'node:util'
 import parseDuration from 'parse-duration'
 import { z } from 'zod'
+import { readUserText } from '../../lib/read-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { type KeyPath, readText, readYamlFile } from '../../project/yaml-file.ts'
+import { type KeyPath, readYamlFile } from '../../project/yaml-file.ts'
 import type { Replacement } from '../../spec/replacement.ts'
 import type { InCompose } from '../../verdict/record/applications.ts'
 import { CHECK_TIMEOUT_MS, getInheritedVariables } from './instance.ts'
@@ -74,7 +75,7 @@ export function readCompose({ compose, services: wanted }: InCompose, given: Var
   const { value, citeKey, findLine } = readYamlFile(compose, ComposeFile)
   const names = wanted ?? Object.keys(value.services)
   const dotEnv = join(dirname(compose), '.env')
-  const ofFile = existsSync(dotEnv) ? parseEnv(readText(dotEnv)) : {}
+  const ofFile = existsSync(dotEnv) ? parseEnv(readUserText(dotEnv)) : {}
   const variables = { ...ofFile, ...getInheritedVariables(), ...given }
   const read = names.map((name) => {
     const written = value.services[name]

@@ -5,6 +5,7 @@ import { buildContainerEnvironment } from '../../cluster/client-environment.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { PodContainer, PodContainerSpec, PodSpec } from '../../cluster/pod.ts'
 import type { File } from '../../lib/files.ts'
+import { decodeUserText } from '../../lib/read-file.ts'
 import { hours, minutes } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import type { InCompose } from '../../verdict/record/applications.ts'
@@ -101,7 +102,7 @@ class Sources {
   readVariables({ envFiles, place }: AppService): Readonly<Record<string, string>> {
     const all = envFiles.map((path) => {
       const file = this.#findFile(path)
-      if (file !== undefined) return parseEnv(String(file.content))
+      if (file !== undefined) return parseEnv(decodeUserText(Buffer.from(file.content), path))
       throw new ApplicationFailed(`${place}: there is no ${path}, and no script has written it`)
     })
     return Object.assign({}, ...all)

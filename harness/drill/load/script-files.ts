@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import type { File } from '../../lib/files.ts'
+import { scanUserFile } from '../../lib/read-file.ts'
 import { BUILT_IN_SCRIPTS, isFile, locateScript } from './k6.ts'
 
 /** Captures the relative path in `import`, `export … from`, `require()` or `open()`. */
@@ -16,7 +17,7 @@ function listPaths(script: string): readonly string[] {
   const paths = new Set([locateScript(script)])
   for (const path of paths) {
     if (!/\.[cm]?[jt]s$/.test(path)) continue
-    for (const [, name = ''] of readFileSync(path, 'utf8').matchAll(REFERENCE)) {
+    for (const [, name = ''] of scanUserFile(path).matchAll(REFERENCE)) {
       const named = resolve(dirname(path), name)
       if (isFile(named)) paths.add(named)
     }

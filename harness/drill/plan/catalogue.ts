@@ -4,6 +4,7 @@ import { pathToFileURL } from 'node:url'
 import type { Target } from '../../cluster/target.ts'
 import { getErrorMessage } from '../../lib/error-message.ts'
 import { findSimilarNames } from '../../lib/nearest.ts'
+import { AS_WRITTEN, readUserText } from '../../lib/read-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { isNamed } from '../../project/objectives.ts'
 import { DEFAULT_PROJECT, type Project } from '../../project/project.ts'
@@ -47,6 +48,8 @@ export async function readCatalogue(
     const base = getFileStem(file)
     try {
       if (!existsSync(file)) throw new Error('there is no such file')
+      // Node would replace invalid bytes in silence, and take UTF-16 for a syntax error.
+      if (!builtIn.includes(file)) readUserText(file, AS_WRITTEN)
       const value = await importScenario(file)
       const named: [string, unknown][] = isScenario(value)
         ? [[base, value]]

@@ -1,4 +1,5 @@
 import type { OperatorHost } from '../../cluster/target.ts'
+import { readPolicyFile } from '../../lib/hcl.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { findProcedure } from '../../runbook/find-procedure.ts'
 import { refuseToRun } from '../../runbook/import/import.ts'
@@ -46,6 +47,7 @@ export const readProcedures = (
     }
     const procedure = findProcedure(name, { runbook, values, operator, seal })
     const source = runbook?.procedures[name]
+    if (source?.token) readPolicyFile(source.token.policy)
     if (source && operator && destroysHosts(scenario)) {
       const context = { source, name, runbook, operator }
       refuseToRun(findMissingHosts(procedure, context), context)

@@ -6,16 +6,16 @@
 
 import { hash } from 'node:crypto'
 import { basename, dirname, relative } from 'node:path'
-import { parseAllDocuments } from 'yaml'
 import type { ServerFiles } from '../../cluster/target.ts'
 import { fingerprint } from '../../lib/code-version.ts'
 import { HOME } from '../../lib/files.ts'
-import { readFile } from '../../lib/read-file.ts'
+import { readFile, scanUserFile } from '../../lib/read-file.ts'
 import { maskSecrets, type Secret } from '../../lib/secret.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
+import { convertYaml, parseYaml } from '../../lib/yaml.ts'
 import { getClusterEntry } from '../../project/clusters.ts'
 import type { Project } from '../../project/project.ts'
-import { readUserConfig } from '../../project/user-config.ts'
+import { readConfigFile } from '../../project/user-config.ts'
 import { readRunbookFiles } from '../../runbook/files.ts'
 import {
   type FindOptions,
@@ -64,9 +64,7 @@ export function describeSetup(
 
 /** Returns the settings, the scripts and the files of an application. */
 function reduceApplication(application: Application, project: Project) {
-  const scripts = [application.setup, application.deploy].map(
-    (path) => path && readFile(path, String),
-  )
+  const scripts = [application.setup, application.deploy].map((path) => path && scanUserFile(path))
   const [settings, folder, commands] =
     'compose' in application
       ? [
@@ -166,7 +164,7 @@ function describeProcedure(name: string, project: Project, options: FindOptions)
       reduceProcedure(procedure),
       project.runbook['side-effects']?.[basename(name)],
       ...project.runbook.survives,
-      ...(token ? [readFile(token.policy, String), token.period] : []),
+      ...(token ? [scanUserFile(token.policy), token.period] : []),
       ...(name === getProcedureByRole('backup')
         ? Object.keys(project.backups.accept ?? {}).filter((key) => key !== 'stopped-job')
         : []),
@@ -233,13 +231,13 @@ const toSetup = (parts: Readonly<Record<string, string | number | undefined>>): 
   Object.entries(parts).flatMap(([part, value]) => (value ? { part, value: String(value) } : []))
 
 const describeFiles = ({ config, values, chart }: ServerFiles) => ({
-  'server configuration': config && digest(() => readFile(config, readUserConfig).settings),
+  'server configuration': config && digest(() => readConfigFile(config).settings),
   'file of Helm values': values && digest(() => readYaml(values)),
   'Helm chart': chart && (URL.canParse(chart) ? chart : digest(() => fingerprint(chart))),
 })
 
 const readYaml = (path = '') =>
-  readFile(path, (text) => parseAllDocuments(text).map((document) => document.toJS()))
+  readFile(path, (text) => parseYaml(text).map((document) => convertYaml(document, text)))
 
 /** Returns what a procedure executes and assumes. */
 function reduceProcedure(procedure: Procedure) {

@@ -2,6 +2,7 @@ import { readdirSync, statSync } from 'node:fs'
 import { basename, join, relative } from 'node:path'
 import type { ServerFiles, Target } from '../../cluster/target.ts'
 import { readAlerts } from '../../cluster/user-alerts.ts'
+import { readPolicyFile } from '../../lib/hcl.ts'
 import { readFile } from '../../lib/read-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { type Project, resolveSiteNames } from '../../project/project.ts'
@@ -220,7 +221,7 @@ function readPolicies(path: string): Readonly<Record<string, string>> {
     .filter((file) => file.endsWith('.hcl') && !/(^|\/)\./.test(relative(path, file)))
     .map((file) => {
       const name = (relative(path, file) || basename(file)).slice(0, -'.hcl'.length)
-      return [name.replaceAll('/', '-'), readFile(file, String)] as const
+      return [name.replaceAll('/', '-'), readPolicyFile(file)] as const
     })
   if (policies.length === 0)
     throw new WrongInput(`${path} has no policy: expected one NAME.hcl per policy`)

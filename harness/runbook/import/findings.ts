@@ -1,5 +1,6 @@
-import { type Document, isMap, isScalar, parseDocument, stringify } from 'yaml'
+import { type Document, isMap, isScalar, stringify } from 'yaml'
 import type { OperatorHost } from '../../cluster/target.ts'
+import { parseYaml } from '../../lib/yaml.ts'
 import { GAP } from '../../project/yaml-file.ts'
 import type { UserProcedure } from '../../verdict/record/plan.ts'
 import type { UserRunbook } from '../user-runbook.ts'
@@ -86,7 +87,7 @@ export function mergeProposedEntries(
   findings: readonly ImportFinding[],
   isAnswer = false,
 ): string {
-  const document: Document = parseDocument(yaml)
+  const document: Document = parseYaml(yaml)[0]
   for (const { line, says, entry } of findings) {
     if (entry === undefined) continue
     if (document.hasIn(entry.keys)) {

@@ -2,8 +2,8 @@
 
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { parseAllDocuments } from 'yaml'
 import type { OperatorHost } from '../../cluster/target.ts'
+import { readYamlValues } from '../../lib/yaml.ts'
 import { readBash } from '../bash.ts'
 import { findDeclared, listRetries, RETRY_ADVICE } from '../failures.ts'
 import { listPathParts } from '../files.decide.ts'
@@ -94,9 +94,7 @@ export function checkManifest(
   if (path === runbook.project || !/\.ya?ml$/.test(path)) return []
   const text = applySubstitutions(readMarkdown(path), runbook.substitutions).executed
   const locate = (word: string) => text.slice(0, text.indexOf(word)).split('\n').length
-  const objects = parseAllDocuments(text).flatMap((each) =>
-    each.errors[0] ? [] : (each.toJS() ?? []),
-  )
+  const objects = readYamlValues(text).flatMap((each) => each ?? [])
   const kinds = objects
     .filter(({ apiVersion }) => !BUILT_IN_GROUP.test(apiVersion))
     .map(({ kind }) => ({

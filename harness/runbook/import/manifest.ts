@@ -1,7 +1,8 @@
 /** Decides from the text of a Kubernetes manifest what will stop its Jobs in the sandbox. */
 
-import { type Document, isMap, isPair, isScalar, LineCounter, parseAllDocuments, visit } from 'yaml'
+import { type Document, isMap, isPair, isScalar, LineCounter, visit } from 'yaml'
 import type { PodFacts } from '../../cluster/target.ts'
+import { parseYaml } from '../../lib/yaml.ts'
 import { type ImportFinding, requireEntry } from './findings.ts'
 
 type Pod = { readonly restartPolicy?: string; readonly volumes?: readonly { name?: string }[] }
@@ -36,7 +37,7 @@ export function findObstacles(
   setup: string,
 ): readonly ImportFinding[] {
   const lineCounter = new LineCounter()
-  const documents = [...parseAllDocuments(text, { lineCounter, merge: true })]
+  const documents = parseYaml(text, { lineCounter, merge: true })
   const fields = documents.flatMap((each) => (each.errors[0] ? [] : listFields(each, lineCounter)))
   const literal = fields.filter(({ value }) => !String(value).match(VARIABLE))
   return [

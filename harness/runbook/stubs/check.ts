@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { parse } from 'node:path'
 import { readOptions } from '../../cluster/stubs/options.ts'
 import {
@@ -9,6 +8,7 @@ import {
   Unsupported,
 } from '../../cluster/stubs/stub.ts'
 import { joinParts } from '../../lib/explained-error.ts'
+import { scanUserFile } from '../../lib/read-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { SiteNames } from '../../spec/site-names.ts'
 import { readBash, type ShellCommand } from '../bash.ts'
@@ -138,7 +138,7 @@ export function locateStubCall(
 /** Finds the first line with this text at or after line `start`. Falls back to `start`. */
 function locate(path: string, start: number, text: string): Source {
   const [first = ''] = text.split('\n')
-  const lines = readFileSync(path, 'utf8').split('\n')
+  const lines = scanUserFile(path).split(/\r\n?|\n/)
   const index = lines.findIndex((line, i) => i + 1 >= start && line.includes(first.trim()))
   return { path, line: index === -1 ? start : index + 1, text }
 }

@@ -3,9 +3,8 @@ import { resolveSiteNames } from '../../cluster/cluster.ts'
 import type { Target } from '../../cluster/target.ts'
 import { ANY_TRANSIT_ADDRESS, chooseAutoUnseal } from '../../cluster/transit.ts'
 import { buildSiteOverrides, listAuditFiles } from '../../cluster/vault/config.ts'
-import { readFile } from '../../lib/read-file.ts'
 import { Secret } from '../../lib/secret.ts'
-import { readUserConfig } from '../../project/user-config.ts'
+import { readConfigFile } from '../../project/user-config.ts'
 import { leavesClientsAtStandbys } from './balancer.ts'
 import { listLinkIps } from './layout.ts'
 import { STUBS } from './stubs/table.ts'
@@ -33,7 +32,7 @@ export const DOCKER: Target = {
     alerts: alerts?.rules,
     labels: alerts?.labels,
   }),
-  read: ({ config }) => ({ config: config ? readFile(config, readUserConfig) : undefined }),
+  read: ({ config }) => ({ config: config ? readConfigFile(config) : undefined }),
   completesConfig: false,
   buildOverrides(release, options) {
     const names = resolveSiteNames(options)

@@ -1,4 +1,4 @@
-import { parse } from 'yaml'
+import { readYamlValues } from '../../lib/yaml.ts'
 import type { ClusterOptions } from '../../spec/cluster-options.ts'
 import type { Product } from '../../spec/product.ts'
 
@@ -8,7 +8,7 @@ const parsedValues = new Map<string, { nameOverride?: string; fullnameOverride?:
 export function nameRelease(product: Product, { kubernetes }: ClusterOptions) {
   const { release = product, namespace = 'vault', values = '' } = kubernetes ?? {}
   // An audit plans each scenario with the same values, and parsing them took a third of that time.
-  const parsed = parsedValues.get(values) ?? parse(values) ?? {}
+  const parsed = parsedValues.get(values) ?? readYamlValues(values)[0] ?? {}
   parsedValues.set(values, parsed)
   const { nameOverride, fullnameOverride } = parsed
   const name: string = nameOverride || product

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
-import { parseDocument } from 'yaml'
 import type { ServerFiles, Servers } from '../../cluster/target.ts'
 import { products } from '../../cluster/vault/products.ts'
 import { getErrorMessage } from '../../lib/error-message.ts'
 import { readFile } from '../../lib/read-file.ts'
 import { seconds } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
+import { parseYaml } from '../../lib/yaml.ts'
 import type { ClusterOptions } from '../../spec/cluster-options.ts'
 import type { Product } from '../../spec/product.ts'
 import {
@@ -80,7 +80,7 @@ const BUILT_IN_CHART =
  */
 function checkChart(folder: string, product: string | undefined): string {
   const file = `${folder}/Chart.yaml`
-  const chart = existsSync(file) ? readFile(file, (text) => parseDocument(text)) : undefined
+  const chart = existsSync(file) ? readFile(file, (text) => parseYaml(text)[0]) : undefined
   const name = chart?.get('name')
   if (!Object.keys(products).some((each) => each === name)) {
     throw new WrongInput(

@@ -4,12 +4,12 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Document, parseAllDocuments, parseDocument } from 'yaml'
+import type { Document } from 'yaml'
 import { z } from 'zod'
 import { checkShape, Scalar } from '../../lib/check-shape.ts'
 import { ensureHostProgramSync } from '../../lib/packages/host-programs.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { convertYaml } from '../../lib/yaml.ts'
+import { convertYaml, parseYaml } from '../../lib/yaml.ts'
 import type { KubernetesOptions } from '../../spec/cluster-options.ts'
 import { Product } from '../../spec/product.ts'
 
@@ -76,11 +76,13 @@ const Values = z.object({
  * @throws {WrongInput} for invalid YAML, a value of the wrong type, or an incomplete release
  */
 export function readRelease(text: string): HelmRelease {
-  const written = [...parseAllDocuments(text, AS_HELM)]
+  const written = parseYaml(text, AS_HELM)
   const [error] = written.flatMap(({ errors }) => errors)
   if (error !== undefined) {
-    const [says] = error.message.split(':\n')
-    throw new WrongInput(`${says}. If this file is a template, use the rendered file instead`)
+    const hint = /\{[{%]|\$\{/.test(text)
+      ? '. If this file is a template, use the rendered file instead'
+      : ''
+    throw new WrongInput(`line ${error.linePos?.[0].line}: ${error.message}${hint}`)
   }
   const documents: readonly Yaml[] = written.map((each) => convertYaml(each, text) ?? {})
   const files = documents.filter(({ kind }) => kind === undefined).reduce(merge, {})
@@ -181,7 +183,7 @@ function merge(a: Yaml, b: Yaml): Yaml {
 /** Parses embedded YAML. Ignores errors, because the text may configure some other program. */
 function readText(text: string): Yaml {
   try {
-    return convertYaml(parseDocument(text, { ...AS_HELM, logLevel: 'error' }), text)
+    return convertYaml(parseYaml(text, AS_HELM)[0], text)
   } catch {
     return undefined
   }

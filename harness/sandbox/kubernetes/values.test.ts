@@ -301,7 +301,7 @@ describe('the values of a chart', () => {
   })
 
   test('are refused when they are no YAML', () => {
-    expect(() => adapt('server: [')).toThrow(/at line 1, column \d+\. If this file is a template/)
+    expect(() => adapt('server: [{{ a }}')).toThrow(/^line 1: .*\. If this file is a template/)
   })
 })
 

@@ -5,6 +5,7 @@ import { createGunzip, type ZlibOptions } from 'node:zlib'
 import { z } from 'zod'
 import { formatBytes } from '../../lib/bytes.ts'
 import { getErrorMessage } from '../../lib/error-message.ts'
+import { isDeeperThan } from '../../lib/input-limits.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { migrate } from './migrate.ts'
 
@@ -128,11 +129,6 @@ export function validate<Value>(value: unknown, schema: z.ZodType<Value>, where:
 
 /** Deeper values would overflow the stack in a recursive schema. */
 const MAX_DEPTH = 100
-
-const isDeeperThan = (depth: number, value: unknown): boolean =>
-  typeof value === 'object' &&
-  value !== null &&
-  (depth === 0 || Object.values(value).some((each) => isDeeperThan(depth - 1, each)))
 
 function unreadable(path: string, cause: unknown): WrongInput {
   const isMissing = (cause as NodeJS.ErrnoException).code === 'ENOENT'

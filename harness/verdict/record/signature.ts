@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import {
   closeSync,
   existsSync,
+  mkdtempSync,
   openSync,
   readdirSync,
   readSync,
@@ -11,7 +12,9 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs'
-import { basename, join } from 'node:path'
+import { tmpdir } from 'node:os'
+import { basename, dirname, join } from 'node:path'
+import { readUserText } from '../../lib/read-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { readText } from './files.ts'
 
@@ -198,7 +201,8 @@ const ARMOR =
  */
 export function requireSigners(path: string): string {
   if (!existsSync(path)) throw new WrongInput(`the list of signers ${path} does not exist`)
-  const lines = readText(path).split('\n')
+  if (!statSync(path).isFile()) throw new WrongInput(`${path} is not a regular file`)
+  const lines = readUserText(path).split('\n')
   const wrong = lines.findIndex((line) => !/^\s*(#|$)/.test(line) && !SIGNER.test(line))
   if (wrong < 0) return path
   throw new WrongInput(
@@ -221,9 +225,14 @@ export function checkSigner(
   signers: string,
 ): string | undefined {
   const identity = requireEmail(person)
-  const verified = checkSignature(folder, role, 'verify', '-f', signers, '-I', identity)
+  // ssh-keygen would take a byte order mark for a part of the first address.
+  using stack = new DisposableStack()
+  const copy = join(mkdtempSync(join(tmpdir(), 'vault-drill-signers-')), 'allowed_signers')
+  stack.defer(() => rmSync(dirname(copy), { recursive: true }))
+  writeFileSync(copy, readUserText(signers))
+  const verified = checkSignature(folder, role, 'verify', '-f', copy, '-I', identity)
   if (verified.status === 0) return undefined
-  const known = checkSignature(folder, role, 'find-principals', '-f', signers)
+  const known = checkSignature(folder, role, 'find-principals', '-f', copy)
   const signer = known.stdout.trim()
   if (known.status !== 0) return `the key that signed as ${role} is not in ${signers}`
   if (signer === identity) return `${signers} does not allow ${person} to sign as ${role}`

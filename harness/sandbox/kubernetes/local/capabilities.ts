@@ -1,6 +1,6 @@
-import { parse } from 'yaml'
 import type { Capabilities } from '../../../cluster/cluster.ts'
 import type { Controls } from '../../../cluster/controls.ts'
+import { readYamlValues } from '../../../lib/yaml.ts'
 import { buildTransitCapability } from '../../docker/transit.ts'
 import { CHART } from './install-vault.ts'
 import { waitForKubernetes } from './kubernetes.ts'
@@ -101,7 +101,7 @@ const buildRebuildCapability = (cluster: KubernetesStack): Capabilities['rebuild
 export const buildRelease = (cluster: KubernetesStack): Controls['release'] => ({
   // The switch to OnDelete is not undone, because RollingUpdate would restart the pods.
   get sideEffect() {
-    const values = parse(cluster.data.options.kubernetes?.values ?? '')
+    const values = readYamlValues(cluster.data.options.kubernetes?.values ?? '')[0]
     const strategy = values?.server?.updateStrategyType ?? 'OnDelete'
     if (strategy === 'OnDelete') return undefined
     return `vault-drill changed server.updateStrategyType from ${strategy} to OnDelete, until a procedure applies your values again`

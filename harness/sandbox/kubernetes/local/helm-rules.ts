@@ -1,4 +1,4 @@
-import { parse } from 'yaml'
+import { parseYaml } from '../../../lib/yaml.ts'
 import type { KubernetesOptions } from '../../../spec/cluster-options.ts'
 import { SECURITY_CONTEXT } from '../ipc-lock.ts'
 import { ALWAYS_REPLACED, CONFIG, hashConfig, TAG } from '../values.ts'
@@ -22,7 +22,7 @@ export function buildHelmRules(
   { replaced = [], written = {}, chart }: Omit<KubernetesOptions, 'values'>,
   upgradeTo?: string,
 ): string {
-  const values = parse(installed, { version: '1.1' })
+  const values = parseYaml(installed, { version: '1.1' })[0].toJS()
   const { [CONFIG]: userConfig, ...plain } = written
   const added = values.server.statefulSet ? [SECURITY_CONTEXT] : []
   return JSON.stringify({

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { parseDocument } from 'yaml'
+import type { Document } from 'yaml'
 import { buildInstanceRole, REGION } from '../../../cluster/aws/aws.ts'
 import { DATA_MOUNTS, isInside } from '../../../cluster/claims.ts'
 import { resolveSiteNames } from '../../../cluster/cluster.ts'
@@ -12,6 +12,7 @@ import type { TransitSeal } from '../../../cluster/vault/transit.ts'
 import { type Authority, createAuthority, issueCertificate } from '../../../lib/certificates.ts'
 import type { File } from '../../../lib/files.ts'
 import { shellQuote } from '../../../lib/quoted.ts'
+import { parseYaml } from '../../../lib/yaml.ts'
 import { hasIpSans, listListeners } from '../../../project/user-config.ts'
 import type { ClusterOptions } from '../../../spec/cluster-options.ts'
 import { DEFAULT_PATHS } from '../../../spec/site-names.ts'
@@ -41,7 +42,7 @@ export async function installVault(cluster: KubernetesStack, upgradeTo: string |
   const { control } = cluster.kubernetes
   const plugin = await loadKmsPlugin(product, version)
   const { values: yaml = '', chart, chartVersion = '' } = options.kubernetes ?? {}
-  const values = parseDocument(yaml)
+  const values: Document = parseYaml(yaml)[0]
   const set = (path: string, value: unknown) =>
     values.setIn(['server', ...path.split('.')], values.createNode(value))
   const hasTls = values.getIn(['global', 'tlsDisable']) === false

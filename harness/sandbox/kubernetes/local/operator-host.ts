@@ -1,11 +1,12 @@
 import { join } from 'node:path'
-import { parseDocument } from 'yaml'
+import type { Document } from 'yaml'
 import { buildInstanceRole, listS3Hosts } from '../../../cluster/aws/aws.ts'
 import { limitBandwidth } from '../../../cluster/bandwidth.ts'
 import { TRUST_STORE } from '../../../cluster/shell.ts'
 import { listTransitFiles } from '../../../cluster/transit.ts'
 import { type File, HOME } from '../../../lib/files.ts'
 import { Secret } from '../../../lib/secret.ts'
+import { parseYaml } from '../../../lib/yaml.ts'
 import { type Container, NO_DNS } from '../../engine/containers.ts'
 import { loadKmsPlugin, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../images/programs.ts'
 import { CONFIG, REPLICAS, TAG } from '../values.ts'
@@ -78,7 +79,7 @@ async function collectOperatorFiles(cluster: KubernetesStack): Promise<readonly 
   const { ca } = cluster.endpoint('balancer')
   // Snapshots are test-restored on this host, so it needs the KMS plugin too.
   const plugin = await loadKmsPlugin(product, version)
-  const values = parseDocument(options.kubernetes?.values ?? '')
+  const values: Document = parseYaml(options.kubernetes?.values ?? '')[0]
   values.setIn(TAG.split('.'), version)
   values.setIn(REPLICAS.split('.'), cluster.nodes.length)
   const { control } = cluster.kubernetes

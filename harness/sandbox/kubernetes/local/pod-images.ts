@@ -1,10 +1,11 @@
 /** Defines the images that pods can pull. `registry.py` builds them on demand. */
 
-import { parseDocument } from 'yaml'
+import type { Document } from 'yaml'
 import { AWS_PORT, CREDENTIALS, REGION } from '../../../cluster/aws/aws.ts'
 import { TRUST_STORE } from '../../../cluster/shell.ts'
 import type { PodFacts } from '../../../cluster/target.ts'
 import { hasFeature, products, type Release } from '../../../cluster/vault/products.ts'
+import { parseYaml } from '../../../lib/yaml.ts'
 import type { ClusterOptions } from '../../../spec/cluster-options.ts'
 import type { EventBody } from '../../../verdict/record/record.ts'
 import type { Container } from '../../engine/containers.ts'
@@ -108,7 +109,7 @@ const BUSYBOX: PodImage = {
 
 /** Lists the repository names under which containerd may request the values' `server.image`. */
 export function listUserRepositories(values: string): readonly string[] {
-  const document = parseDocument(values)
+  const document: Document = parseYaml(values)[0]
   const [registry, repository] = ['registry', 'repository'].map((name) =>
     document.getIn(['server', 'image', name]),
   )
