@@ -4,38 +4,38 @@
 # From vault-drill.yaml. Change both files together: a drill refuses a difference.
 platform={{platform}}   # project: the target (--on)
 seal_type={{seal}}   # project: server.seal
-seal_key='{{kmsAlias}}'   # project: site.kms-alias
+seal_key={{kmsAlias}}   # project: site.kms-alias
 primary_region={{region}}   # project: site.region
 primary_bucket={{bucket}}   # project: backups.location
-backup_prefix='{{backupPrefix}}'   # project: backups.location
-backup_key='{{backupKey}}'   # project: backups.kms-alias
-unit='{{unit}}'   # project: site.unit
+backup_prefix={{backupPrefix}}   # project: backups.location
+backup_key={{backupKey}}   # project: backups.kms-alias
+unit={{unit}}   # project: site.unit
 service_user={{user}}   # project: site.user
-data='{{paths.data}}'   # project: site.paths.data
-server_config='{{paths.config}}'   # project: site.paths.config
-ca_file='{{paths.ca}}'   # project: site.paths.ca
-cert_file='{{paths.cert}}'   # project: site.paths.cert
-key_file='{{paths.key}}'   # project: site.paths.key
-audit_log='{{paths.audit}}'   # project: site.paths.audit
-terraform_address='{{terraformAddress}}'   # project: site.terraform-address
+data={{paths.data}}   # project: site.paths.data
+server_config={{paths.config}}   # project: site.paths.config
+ca_file={{paths.ca}}   # project: site.paths.ca
+cert_file={{paths.cert}}   # project: site.paths.cert
+key_file={{paths.key}}   # project: site.paths.key
+audit_log={{paths.audit}}   # project: site.paths.audit
+terraform_address={{terraformAddress}}   # project: site.terraform-address
 
 # The addresses. In a drill, the variables of the sandbox take precedence.
-primary_nodes=${VAULT_NODES:-'{{nodes}}'}
-primary_lb=${VAULT_BALANCER_HOST:-'{{balancerHost}}'}
-public_address=${VAULT_PUBLIC_ADDR:-'{{publicAddress}}'}
-scheme=${VAULT_NODE_SCHEME:-'{{scheme}}'}
-port=${VAULT_NODE_PORT:-'{{port}}'}
-cluster_port=${VAULT_CLUSTER_PORT:-'{{clusterPort}}'}
+primary_nodes=${VAULT_NODES:-{{nodes}}}
+primary_lb=${VAULT_BALANCER_HOST:-{{balancerHost}}}
+public_address=${VAULT_PUBLIC_ADDR:-{{publicAddress}}}
+scheme=${VAULT_NODE_SCHEME:-{{scheme}}}
+port=${VAULT_NODE_PORT:-{{port}}}
+cluster_port=${VAULT_CLUSTER_PORT:-{{clusterPort}}}
 
 # These names keep this cluster apart from your others. Review each one.
-cluster_name={{ publicAddress | split: '//' | last | split: ':' | first }}   # Backups and key shares are marked with it. Keep it when the address changes.
+cluster_name={{hostname}}   # Backups and key shares are marked with it. Keep it when the address changes.
 secrets_prefix=${VAULT_SECRETS_PREFIX:-vault}   # Its secrets in Secrets Manager begin with this, such as vault-recovery-keys.
 #{% if systemd %}
 lb_backends=${VAULT_BALANCER_BACKENDS:-vault}   # Its backends in haproxy.cfg, separated by spaces.
 #{% endif %}
 
 # The project file does not have the following settings. Review each one.
-backup_schedule='{{schedule}}'
+backup_schedule={{schedule}}
 gateway=http://pushgateway:9091   # The jobs report to this Pushgateway. No other cluster may use it.
 copies=/var/vault/backups         # This host keeps snapshots here.
 copies_kept=3                     # The backup job keeps this many local copies.
@@ -70,10 +70,10 @@ seal_token_file=$server_config    # Name the unit's environment file if that has
 #{% if kubernetes %}
 
 context=                          # If empty, a procedure keeps the context in which it began.
-namespace=${VAULT_NAMESPACE_K8S:-'{{product}}'}
-statefulset=${VAULT_RELEASE:-'{{product}}'}
-release=${VAULT_HELM_NAME:-'{{product}}'}
-chart=${VAULT_CHART:-'{{chart}}'}
+namespace=${VAULT_NAMESPACE_K8S:-{{product}}}
+statefulset=${VAULT_RELEASE:-{{product}}}
+release=${VAULT_HELM_NAME:-{{product}}}
+chart=${VAULT_CHART:-{{chart}}}
 chart_version=                    # Set it from `helm list`. A release keeps its chart, but a lost one gets this version.
 values=${VAULT_VALUES:-~/vault-values.yaml}   # Helm resets each value of the release that this file lacks.
 #{% else %}

@@ -11,7 +11,7 @@ runbook_ready=
 . ~/runbook/settings.sh
 PATH=~/runbook/bin:$PATH:/usr/local/bin
 #{% if paths.program %}
-ln -sf '{{paths.program}}' ~/runbook/bin/vault
+ln -sf {{paths.program}} ~/runbook/bin/vault
 #{% endif %}
 mkdir -p ~/runbook/work/"${1:-triage}" "$copies"
 cd ~/runbook/work/"${1:-triage}" || return

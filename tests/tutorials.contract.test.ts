@@ -23,7 +23,7 @@ afterAll(async () => {
 })
 
 /** The page shows these two commands of the generated job. */
-const NIGHT = "vault-drill run --suite nightly --on docker --project './'"
+const NIGHT = 'vault-drill run --suite nightly --on docker --project ./'
 const SIGN =
   "vault-drill evidence sign reports/latest --key ~/drill-key --operator 'CI <ci@example.com>'"
 let signed = ''

@@ -46,7 +46,7 @@ jobs:
           restore-keys: vault-drill-results-${{ github.job }}-${{ strategy.job-index }}-
       - name: Run the drills
         # On Sundays, the night includes further drills that the audit report needs.
-        run: vault-drill run --suite nightly ${{ github.event.schedule == '0 3 * * 0' && 'load-slo:sustained region:failback' || '' }} --on docker --project './'
+        run: vault-drill run --suite nightly ${{ github.event.schedule == '0 3 * * 0' && 'load-slo:sustained region:failback' || '' }} --on docker --project ./
       # With or without a key, this step refuses a run that contains a secret. Such a run does not leave the runner.
       - name: Sign the run, whatever its result
         id: sign
@@ -133,7 +133,7 @@ jobs:
           key: vault-drill-results-${{ github.job }}-${{ strategy.job-index }}-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: vault-drill-results-${{ github.job }}-${{ strategy.job-index }}-
       - name: Run the drills
-        run: vault-drill run quorum-loss:machines-return --on kubernetes --project './'
+        run: vault-drill run quorum-loss:machines-return --on kubernetes --project ./
       # With or without a key, this step refuses a run that contains a secret. Such a run does not leave the runner.
       - name: Sign the run, whatever its result
         id: sign
@@ -220,7 +220,7 @@ jobs:
         run: |
           key=$(mktemp) && trap 'rm "$key"' EXIT
           echo "$DRILL_SIGNING_KEY" > "$key"
-          vault-drill evidence report --project './' --since "$(date -d "$(date +%Y-%m-01) -3 months" +%F)" --until "$(date -d "$(date +%Y-%m-01) -1 day" +%F)" --signers './allowed_signers' --archive reports/audit.tar.gz --key "$key" --operator "$SIGNER"
+          vault-drill evidence report --project ./ --since "$(date -d "$(date +%Y-%m-01) -3 months" +%F)" --until "$(date -d "$(date +%Y-%m-01) -1 day" +%F)" --signers ./allowed_signers --archive reports/audit.tar.gz --key "$key" --operator "$SIGNER"
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6
         if: ${{ !cancelled() && steps.key.outputs.exists }}
         with:

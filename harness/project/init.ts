@@ -1,4 +1,5 @@
-import { Document, stringify } from 'yaml'
+import { Document } from 'yaml'
+import { quoteForYaml } from '../lib/template.ts'
 import { ProjectFile } from './schema.ts'
 
 /** The settings of a new project file, by dotted key: `{ 'objectives.rto': '10min' }`. */
@@ -60,7 +61,8 @@ export function formatProjectFile(settings: InitialSettings, schemaPath?: string
   const keys = KEYS.filter(([key, example]) => example !== '' || isSet(key))
   const lines = keys.flatMap(([key, example, comment], i) => {
     const [previous = ''] = keys[i - 1] ?? []
-    const value = settings[key] === undefined ? example : scalar(settings[key])
+    const set = settings[key]
+    const value = set === undefined ? example : quoteForYaml(set)
     return key.split('.').flatMap((name, depth, names) => {
       const path = names.slice(0, depth + 1).join('.')
       if (isWithin(previous, path)) return []
@@ -78,9 +80,6 @@ ${lines.join('\n')}
 }
 
 const isWithin = (key: string, path: string): boolean => `${key}.`.startsWith(`${path}.`)
-
-const scalar = (value: unknown): string =>
-  stringify(value, { lineWidth: 0, blockQuote: false }).trimEnd()
 
 /** Returns why a value is invalid for a dotted key, or `undefined` if it is valid. */
 export function whyInvalid(key: string, value: string | number): string | undefined {

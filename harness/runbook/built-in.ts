@@ -7,16 +7,14 @@ import { getBackupKey, nameReplicaBucket } from '../cluster/aws/aws.ts'
 import { adaptAlerts } from '../cluster/monitoring.ts'
 import { FIRST_REGION, getDnsZone, nameRegion, SECOND_REGION } from '../cluster/regions.ts'
 import { PLATFORMS, type Platform } from '../cluster/target.ts'
-import { loadOnUse } from '../lib/load-on-use.ts'
 import { readPackageVersion } from '../lib/package-version.ts'
 import { STATE } from '../lib/state-folder.ts'
+import { createRenderer } from '../lib/template.ts'
 import { chooseScheme, formatPublicAddress } from '../project/network.ts'
 import { Seal } from '../spec/cluster-options.ts'
 import type { Product } from '../spec/product.ts'
 import { DEFAULT_NAMES, type SiteNames } from '../spec/site-names.ts'
 import { PROCEDURES } from './procedure-table.ts'
-
-const liquidjs = loadOnUse<typeof import('liquidjs')>('liquidjs')
 
 export const RUNBOOK = join(import.meta.dirname, '../../runbook')
 
@@ -104,8 +102,7 @@ export function renderRunbook(site: RunbookSite): ReadonlyMap<string, string> {
   const templates = Object.fromEntries(
     steps.map(([file, text]) => [basename(file, '.md'), trimTagLines(text)]),
   )
-  const { Liquid } = liquidjs()
-  const liquid = new Liquid({ templates, globals, cache: true, strictFilters: true })
+  const fill = createRenderer('shell', globals, { templates })
   const isPresent = (file: string) => {
     const { platforms, seals, needsDatabase } = readScope(file)
     if (needsDatabase && !globals.database) return false
@@ -117,7 +114,7 @@ export function renderRunbook(site: RunbookSite): ReadonlyMap<string, string> {
     if (file === 'alerts.yml') return adaptAlerts(source, globals)
     if (!/\.(md|sh)$/.test(file)) return source
     const template = `{% include 'phrases' %}${trimTagLines(source)}`
-    const text: string = liquid.parseAndRenderSync(template, { name: basename(file, '.md') })
+    const text = fill(template, { name: basename(file, '.md') })
     const relevant = text.split('\n').filter(isRelevant).join('\n')
     return `${numberSteps(relevant)
       .replaceAll(/\n{3,}/g, '\n\n')

@@ -1,7 +1,6 @@
 import { basename, dirname, extname, relative } from 'node:path'
 import { readFile } from '../lib/read-file.ts'
 import type { Secret } from '../lib/secret.ts'
-import { WrongInput } from '../lib/wrong-input.ts'
 import { readDuration } from './durations.ts'
 import type { MayFail } from './failures.ts'
 import { type Container, type PageBlock, readPage } from './page.ts'

@@ -50,7 +50,7 @@ const listAssigned = (text: string) => readBash(text).assigned.filter((each) => 
 function findDifferences(path: string, site: RunbookSite): readonly string[] {
   const own = listAssigned(readIfFile(path) ?? '')
   const rendered = readMarkdown(join(provideRunbook(site), 'settings.sh'))
-  return [...rendered.matchAll(/^(\S+) +# project: (.*)/gm)].flatMap(([, text = '', key]) => {
+  return [...rendered.matchAll(/^(.*\S) +# project: (.*)/gm)].flatMap(([, text = '', key]) => {
     const [wanted] = listAssigned(text)
     const found = own.findLast(({ name }) => name === wanted?.name)
     if (found === undefined || found.values.join() === wanted?.values.join()) return []

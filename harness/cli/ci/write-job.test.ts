@@ -31,10 +31,10 @@ async function listRuns(system: CiSystem, settings: Settings, shards = 1) {
   const file = parse(await render(system, writeProject(newFolder(), settings), shards))
   return Object.entries(file.jobs ?? file).flatMap(([name, job]) => {
     const text = JSON.stringify(job)
-    const [, weekly] = /WEEKLY='(.*?)'/.exec(text) ?? []
+    const [, weekly] = /WEEKLY=\((.*?)\)/.exec(text) ?? []
     const [, run] = /vault-drill run (.*?) --project/.exec(text) ?? []
     const expanded = run
-      ?.replace('$WEEKLY', `[${weekly}]`)
+      ?.replace(/\\"\$\{WEEKLY\[@\]\}\\"/, `[${weekly}]`)
       .replace(/\$\{\{.*&& '(.*?)'.*\}\}/, '[$1]')
     return run ? `${name}: ${expanded}` : []
   })

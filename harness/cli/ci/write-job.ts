@@ -1,16 +1,16 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative } from 'node:path'
-import { Liquid } from 'liquidjs'
 import { readCatalogue, select } from '../../drill/plan/catalogue.ts'
 import { readPolicy } from '../../evidence/policy.ts'
 import { runGit } from '../../lib/code-version.ts'
 import { readPackageVersion } from '../../lib/package-version.ts'
+import { createRenderer } from '../../lib/template.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { Project } from '../../project/project.ts'
 import { resolveRunbook } from '../../runbook/user-runbook.ts'
 import { getTarget } from '../../sandbox/targets.ts'
 import { PLANNERS } from '../planners.ts'
-import { planAdditions } from './schedule.ts'
+import { type Additions, planAdditions } from './schedule.ts'
 
 export const CI_FILES = {
   github: '.github/workflows/vault-drill.yml',
@@ -78,18 +78,35 @@ export async function writeCiJob(system: CiSystem, project: Project, shards = 1)
  */
 export async function renderCiJob(system: CiSystem, project: Project, shards = 1): Promise<string> {
   const target = project.targets.kubernetes.values ? 'kubernetes' : 'docker'
-  const folder = runGit('.', 'rev-parse', '--show-prefix')
+  const folder = runGit('.', 'rev-parse', '--show-prefix') ?? ''
   const { demands, forStandards } = await readPolicy(project, PLANNERS)
   const catalogue = await readCatalogue([], project, getTarget(target))
   const scenarios = select(catalogue, { names: [], suite: 'nightly' })
   const jobs = planAdditions([...demands, ...forStandards], { target, scenarios })
-  // GitHub's expressions use Liquid's usual delimiters.
-  const liquid = new Liquid({ outputDelimiterLeft: '<%=', outputDelimiterRight: '%>' })
-  const template = readFileSync(join(import.meta.dirname, `${system}.liquid`), 'utf8')
+  return fillCiJob(system, { folder, jobs, shards })
+}
+
+type CiJob = {
+  /** The project's folder in the repository, with a final slash, or an empty string. */
+  readonly folder: string
+  readonly jobs: readonly Additions[]
+  readonly shards: number
+}
+
+/** Fills the template of a CI system. */
+export function fillCiJob(system: CiSystem, { folder, jobs, shards }: CiJob): string {
   const fixed = { signingEnvironment: SIGNING_ENVIRONMENT, checkShard: CHECK_SHARD }
-  const report = `vault-drill evidence report --project './${folder ?? ''}' --since "${SINCE}" --until "${UNTIL}" --signers './${folder ?? ''}allowed_signers' --archive reports/audit.tar.gz --key "$key" --operator "$SIGNER"`
-  const values = { ...fixed, packed: namePackage(), jobs, folder, shards, report, since: EARLIER }
-  return liquid.parseAndRenderSync(template, values)
+  const period = { since: SINCE, until: UNTIL, earlier: EARLIER }
+  const paths = {
+    project: `./${folder}`,
+    package: `./${folder}${namePackage()}`,
+    signers: `./${folder}allowed_signers`,
+  }
+  // GitHub's expressions use Liquid's usual delimiters.
+  const delimiters = { outputDelimiterLeft: '<%=', outputDelimiterRight: '%>' }
+  const values = { ...fixed, ...period, ...paths, jobs, shards }
+  const fill = createRenderer('shell in YAML', values, delimiters)
+  return fill(readFileSync(join(import.meta.dirname, `${system}.liquid`), 'utf8'))
 }
 
 const namePackage = (): string => `vault-drill-${readPackageVersion()}.tgz`
