@@ -1,4 +1,6 @@
+import type { MarkdownIt } from 'markdown-it'
 import parseDuration from 'parse-duration'
+import { loadOnUse } from '../lib/load-on-use.ts'
 
 // Finds the times that the text of a procedure states.
 
@@ -32,17 +34,31 @@ const AGE = new RegExp(
 )
 /** Words after which a time may be a limit, a schedule, a sum, or a part of a longer time. */
 const AMBIGUOUS =
-  /\b(if|every|each|once|twice|times|per|within|last|past|expires?|valid|rto|rpo|ttl|timeout|limit|retention|since|total|least|than|half|quarters?|hundred)\b|(?<!\bwait )\bfor (\w+ ){0,2}\d|×|\b(\d+ ?x|x ?\d+)\b|[a-z]\/(node|host|server|gb)|\d ?(h|hrs?|hours?) \d+\b(?! ?m)|\b[45]0\ds\b/
+  /\b(if|every|each|once|twice|times|per|within|last|past|expires?|valid|rto|rpo|ttl|timeout|limit|retention|since|total|least|than|half|quarters?|hundred|thousand|dozen)\b|(?<!\bwait )\bfor (\w+ ){0,2}\d|×|\b(\d+ ?x|x ?\d+)\b|[a-z]\/(node|host|server|gb)|\d ?(h|hrs?|hours?) \d+\b(?! ?m)|\b[45]0\ds\b/
+/** A number that may be the end of a longer one: "1 200 s", "1'200 s", "1.200 s", "two 5-min waits". */
+const SPLIT_NUMBER = new RegExp(
+  String.raw`(?:(?<![\w-])\d+(?: |[^\w\s.(|~–—-]| [.,'] ?)|(?<![\w.)])\.)${AMOUNT}|\b[1-9]\d{0,2}[. ]\d{3}[ -]?${UNIT}\b`,
+)
 /** These words may multiply the time of another sentence. */
 const REPEATED = /\. (per\b|for each|on each|each\W*$)|\brepeat\b/
 
+const markdownIt = loadOnUse<typeof import('markdown-it').default>('markdown-it')
+let utilities: MarkdownIt['utils'] | undefined
+
+/** Resolves escapes such as `1\.5`, and entities such as `&nbsp;`, which exporters write. */
+function unescapeMarkdown(text: string): string {
+  utilities ??= markdownIt()().utils
+  return utilities.unescapeAll(text)
+}
+
 /** Removes markup, code and ages, and writes numbers in digits. */
 const normalize = (markdown: string): string =>
-  markdown
+  unescapeMarkdown(markdown)
+    .replaceAll(/[\u2010-\u2012\u2212]/g, '-')
     .replaceAll(/\b\d+ ?M\b/g, '$& each') // a size, or minutes: mark it as ambiguous
     .toLowerCase()
     .replaceAll(/`([~\d][^`]*)`|`[^`]*`|\]\([^)]*\)|https?:\S+|\*|\b_+|_+\b/g, '$1')
-    .replaceAll(/(\s|&nbsp;)+/g, ' ')
+    .replaceAll(/\s+/g, ' ')
     .replaceAll(/\b(?:a )?half[ -](?:an? )?(?=minute|hour|day)/g, (all, at, text) =>
       text.endsWith('and ', at) ? all : '0.5 ',
     )
@@ -65,7 +81,10 @@ export function readDuration(markdown: string): { minutes: number | undefined; a
   const plain = normalize(markdown)
   const timed = plain.split(/[.;] |\| \|/).filter((sentence) => TIME.test(sentence))
   const clear = timed.filter(
-    (sentence) => !AMBIGUOUS.test(sentence) && !TIME.test(sentence.replaceAll(DURATION, '')),
+    (sentence) =>
+      !AMBIGUOUS.test(sentence) &&
+      !SPLIT_NUMBER.test(sentence) &&
+      !TIME.test(sentence.replaceAll(DURATION, '')),
   )
   const toMinutes = (text = '') => parseDuration(text.replace('-', ' '), 'm') ?? 0
   const atLeast = [...clear.join('; ').matchAll(DURATION)]
