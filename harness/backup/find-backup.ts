@@ -11,6 +11,7 @@ import {
 } from '../cluster/snapshot/file-kinds.ts'
 import { describeNonSnapshot, readSnapshot, type Snapshot } from '../cluster/snapshot/snapshot.ts'
 import { type BackupSource, isIoError, save, unpackSource } from '../cluster/snapshot/unpack.ts'
+import { getNamePattern } from './record/listing.ts'
 
 export type Backup = {
   /** A path, `s3://bucket/key`, or `backup.zip: vault.db` for a file in an archive. */
@@ -144,16 +145,15 @@ const savedAt = ({ snapshot }: Pick<Backup, 'snapshot'>): number =>
 
 /**
  * Whether the names of two files suggest the same backup job: `mon.snap` and `tue.snap`, or
- * `vault-1.gz` and `vault-2.gz`. The names of archives may differ only in their numbers.
+ * `vault-1.gz` and `vault-2.gz`. The names of archives may differ only in their dates.
  * @param name the name of a member, if `source` is an archive
  */
 export function isNamedLike(backup: BackupSource, source: BackupSource, name = source.name) {
-  const maskNumbers = (file: BackupSource) => basename(file.name).replace(/\d+/g, '#')
-  const [one, other] = [maskNumbers(backup), maskNumbers(source)]
+  const mask = (file: BackupSource) => getNamePattern({ name: basename(file.name) })
+  const [one, other] = [mask(backup), mask(source)]
   const ending = (file: string) => file.slice(file.indexOf('.'))
   // Unrelated files may share an extension such as `.gz`, so their first words must match too.
-  // A weekday is ignored, because it changes with each backup.
-  const owner = (file: string) => /^(?!\w*day)[a-z]{4,}/i.exec(file)?.[0]
+  const owner = (file: string) => /^[a-z]{4,}/i.exec(file)?.[0]
   const isSameJob =
     ending(one) === ending(other) && (/snap/.test(ending(one)) || owner(one) === owner(other))
   return source !== backup && (one === other || (name === source.name && isSameJob))

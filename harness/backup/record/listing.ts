@@ -74,8 +74,35 @@ export const TOLERANCE_MS = 5 * 60_000
 /** Returns when a snapshot was taken, or the file's upload time if that is unknown. */
 export const getFileTime = ({ savedAt, listedAt }: ListedFile): number => savedAt ?? listedAt
 
-/** Returns the file name with its numbers masked. Files of one job usually share this pattern. */
-export const getNamePattern = ({ name }: ListedFile): string => name.replace(/\d+/g, '#')
+/** Returns the file name with its date masked. Files of one job usually share this pattern. */
+export const getNamePattern = ({ name }: Pick<ListedFile, 'name'>): string =>
+  name
+    .replace(/\d+/g, '#')
+    .replace(/\p{Lu}?\p{Ll}+|\p{Lu}+(?!\p{Ll})/gu, (word) => (isPartOfDate(word) ? '#' : word))
+    // `date` pads a day with a space.
+    .replace(/(?<=#)([ _.-])\1(?=#)/g, '$1')
+
+/** `date` writes the names of days and months in the language of its host. */
+const LANGUAGES = ['en', 'de', 'es', 'fr', 'it', 'nl', 'pt']
+let namesInDates: ReadonlySet<string> | undefined
+
+function isPartOfDate(word: string): boolean {
+  namesInDates ??= new Set(
+    LANGUAGES.flatMap((language) =>
+      (['short', 'long'] as const).flatMap((length) => {
+        const { format } = new Intl.DateTimeFormat(language, { weekday: length, timeZone: 'UTC' })
+        const months = new Intl.DateTimeFormat(language, { month: length, timeZone: 'UTC' })
+        // The first days of the months of a year cover all weekdays.
+        return Array.from({ length: 12 }, (_, month) => Date.UTC(2000, month))
+          .flatMap((day) => [format(day), months.format(day)])
+          .map((name) => name.toLowerCase().replace(/[.-].*/, ''))
+      }),
+    ),
+  )
+  return (
+    namesInDates.has(word.toLowerCase()) || /^([AP]M|[CEMP][SD]T|[CEW]ES?T|BST|GMT)$/.test(word)
+  )
+}
 
 /** Whether a file's upload time disagrees with the timestamp stored in the snapshot. */
 export const isMisdated = (file: ListedFile): boolean =>
