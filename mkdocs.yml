@@ -56,6 +56,7 @@ nav:
       - Commands and settings:
           - reference/cli.md
           - reference/project-file.md
+          - reference/files.md
           - reference/snapshots.md
           - reference/locations.md
           - reference/releases.md

@@ -2,7 +2,7 @@ import { basename, resolve } from 'node:path'
 import chalk from 'chalk'
 import { type Catalogue, readCatalogue, select } from '../drill/plan/catalogue.ts'
 import { splitIntoShards } from '../drill/plan/durations.ts'
-import { describeOperator, readProcedures } from '../drill/plan/procedures.ts'
+import { checkFolders, describeOperator, readProcedures } from '../drill/plan/procedures.ts'
 import { type Available, explainSkip, findSkipReason } from '../drill/plan/skip-reasons.ts'
 import type { System } from '../drill/plan/system.ts'
 import type { Scenario } from '../drill/scenario/scenario.ts'
@@ -63,7 +63,8 @@ export async function chooseScenarios(
     )
   }
   const operator = describeOperator(system, [...pick(scenarios, all).values()])
-  for (const scenario of chosen.values()) readProcedures(scenario, runbook, operator)
+  const procedures = [...chosen.values()].flatMap((each) => readProcedures(each, runbook, operator))
+  checkFolders(procedures, runbook)
   return { scenarios, userScenarios, named, suite, all, chosen, notApplicable }
 }
 

@@ -7,6 +7,14 @@ export const INPUT_LIMITS = {
   nesting: 64,
   /** The YAML library searches all earlier anchors and aliases for each alias. */
   yamlAliases: 5000,
+  /** A larger file is not taken for a script. */
+  scriptBytes: 1e6,
+  /** A larger file is not copied to a host. */
+  copiedFileBytes: 10 * 2 ** 20,
+  folderBytes: 1e9,
+  folderFiles: 100_000,
+  /** What is kept of the start of a step's output, and again of its end. */
+  outputChars: 1e6,
 } as const
 
 /** Whether a value has more than `depth` levels of objects and lists. */

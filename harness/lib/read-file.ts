@@ -13,7 +13,7 @@ type Reading = {
    * Another program reads this file in production, such as Vault or Bash. So it must be UTF-8, and
    * it keeps its byte order mark and its line ends.
    */
-  readonly asWritten?: boolean
+  readonly asWritten?: boolean | undefined
 }
 
 export const AS_WRITTEN: Reading = { asWritten: true }
@@ -54,10 +54,9 @@ export function decodeUserText(bytes: Buffer, name: string, { asWritten }: Readi
       `${name} is larger than ${formatBytes(INPUT_LIMITS.textBytes)}, the limit of a text file. Check that it is the right file`,
     )
   }
+  const decoded = decode(bytes, { asWritten })
   // Files that were joined with `cat` have a byte order mark at the start of each part.
-  const text = asWritten
-    ? bytes.toString()
-    : legacyHookDecode(bytes).replaceAll(/\r\n?/g, '\n').replaceAll('\n\uFEFF', '\n')
+  const text = asWritten ? decoded : decoded.replaceAll(/\r\n?/g, '\n').replaceAll('\n\uFEFF', '\n')
   const refuse = (character: string, cause: string) => {
     const line = text.slice(0, text.indexOf(character)).split('\n').length
     return new WrongInput(`${name}:${line}: ${cause}. Save it as UTF-8`)
@@ -80,7 +79,11 @@ export function decodeUserText(bytes: Buffer, name: string, { asWritten }: Readi
  * and the text ends at the limit of a text file.
  * @throws {WrongInput} if the file is missing or unreadable
  */
-export const scanUserFile = (path: string): string => legacyHookDecode(readBytes(path))
+export const scanUserFile = (path: string, reading?: Reading): string =>
+  decode(readBytes(path), reading)
+
+const decode = (bytes: Buffer, { asWritten }: Reading = {}): string =>
+  asWritten ? bytes.toString() : legacyHookDecode(bytes)
 
 function readBytes(path: string): Buffer {
   if (!existsSync(path)) throw new WrongInput(`there is no ${path}`)

@@ -1,11 +1,36 @@
 import type * as Unbash from 'unbash'
 import type { Command, SyntaxNode, Word } from 'unbash'
+import { INPUT_LIMITS } from '../lib/input-limits.ts'
 import { createLineFinder } from '../lib/line-finder.ts'
 import { loadOnUse } from '../lib/load-on-use.ts'
 
 const unbash = loadOnUse<typeof Unbash>('unbash')
-export const parse: typeof Unbash.parse = (...args) => unbash().parse(...args)
 export const forEachChild: typeof Unbash.forEachChild = (...args) => unbash().forEachChild(...args)
+
+/** Parses Bash. A script that is nested too deeply has an error, and no commands. */
+export function parse(text: string): ReturnType<typeof Unbash.parse> {
+  const { nesting } = INPUT_LIMITS
+  const script = unbash().parse(text)
+  // A chain of `elif` or of operators has no limit of its own, but its tree is deep too.
+  const deep = listNodes(script).find(({ level, depth }) => level > nesting || depth > 16 * nesting)
+  if (deep === undefined) return script
+  const message = `the code is nested more than ${nesting} levels deep`
+  return { ...script, commands: [], errors: [{ pos: deep.node.pos, message }] }
+}
+
+/** Yields each node in source order, with the number of statements and of nodes down to it. */
+export function* listNodes(root: SyntaxNode) {
+  const pending = [{ node: root, level: 0, depth: 0 }]
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+    yield next
+    const children: SyntaxNode[] = []
+    forEachChild(next.node, (child) => void children.push(child))
+    for (const node of children.reverse()) {
+      const level = next.level + Number(node.type === 'Statement')
+      pending.push({ node, level, depth: next.depth + 1 })
+    }
+  }
+}
 
 /** The result of the static analysis of a Bash block. */
 export type Script = {
@@ -183,31 +208,46 @@ function readSsh(words: readonly string[]): readonly [host: string, command: str
  * Strips wrappers from a command: `ssh vault-1 sudo systemctl status vault` becomes
  * `systemctl status vault`. Returns nothing for a command that opens a shell, such as `sudo -i`.
  */
-export function unwrapCommand(command: ShellCommand): readonly ShellCommand[] {
+export const unwrapCommand = (command: ShellCommand): readonly ShellCommand[] => unwrap(command, 0)
+
+function unwrap(command: ShellCommand, depth: number): readonly ShellCommand[] {
+  // `checkStubCalls` refuses such a command.
+  if (depth > INPUT_LIMITS.nesting) return []
   const { name, words } = command
+  const unwrapWords = ([name, ...words]: readonly string[]) =>
+    name === undefined ? [] : unwrap({ ...command, name, words }, depth + 1)
+  const unwrapScript = (script: string) =>
+    readBash(script)
+      .commands.flatMap((each) => unwrap(each, depth + 1))
+      .map((each) => ({
+        ...each,
+        host: each.host ?? command.host,
+        line: command.line,
+        text: command.text,
+      }))
   switch (name) {
     case 'bash':
     case 'sh':
     case 'su': {
       const script = words.includes('-c') && words[words.indexOf('-c') + 1]
-      if (script) return unwrapScript(command, script)
+      if (script) return unwrapScript(script)
       return name === 'su' ? [] : [command]
     }
     case 'docker':
     case 'podman': {
       if (!words.includes('exec')) return [command]
       const [, ...inContainer] = skipOptions(words.slice(words.indexOf('exec') + 1), 'euw')
-      return unwrapWords(command, inContainer)
+      return unwrapWords(inContainer)
     }
     case 'kubectl': {
       const start = words.indexOf('--')
-      return start === -1 ? [command] : unwrapWords(command, words.slice(start + 1))
+      return start === -1 ? [command] : unwrapWords(words.slice(start + 1))
     }
     case 'watch':
-      return unwrapScript(command, skipOptions(words, 'n').join(' '))
+      return unwrapScript(skipOptions(words, 'n').join(' '))
     case 'ssh': {
       const [host, script] = readSsh(words)
-      return unwrapScript(command, script).map((each) => ({ ...each, host: each.host ?? host }))
+      return unwrapScript(script).map((each) => ({ ...each, host: each.host ?? host }))
     }
   }
   const letters = RUNNERS[name]
@@ -215,21 +255,8 @@ export function unwrapCommand(command: ShellCommand): readonly ShellCommand[] {
   const rest = skipOptions(words, letters)
   const start = rest.findIndex((word) => !/^(\w+=|\$\(cat )/.test(word)) // skip `env NAME=value $(cat FILE)`
   const own = start === -1 ? [] : rest.slice(name === 'timeout' ? start + 1 : start)
-  return unwrapWords(command, own)
+  return unwrapWords(own)
 }
-
-const unwrapWords = (
-  command: ShellCommand,
-  [name, ...words]: readonly string[],
-): readonly ShellCommand[] => (name === undefined ? [] : unwrapCommand({ ...command, name, words }))
-
-const unwrapScript = (
-  { line, text, host }: ShellCommand,
-  script: string,
-): readonly ShellCommand[] =>
-  readBash(script)
-    .commands.flatMap(unwrapCommand)
-    .map((each) => ({ ...each, host: each.host ?? host, line, text }))
 
 /**
  * Returns the interactive shell that a command opens, if any: `ssh vault-1`, `sudo -i`,

@@ -1,9 +1,12 @@
+import { type LineTest, OMISSION } from './output.ts'
+
 /** A block's output, and the exit status of its first failed command (0 if none failed). */
 export type BlockOutput = { readonly exitCode: number; readonly output: string }
 
 type OutputCondition = {
   readonly says: string
   readonly holds: (ran: BlockOutput) => boolean
+  readonly isDecisive: LineTest
 }
 
 const NUMBERS = ['no', 'one', 'two', 'three', 'four', 'five']
@@ -25,20 +28,28 @@ function readConditions(sentence: string): readonly OutputCondition[] {
   const conditions = [...sentence.matchAll(CONDITION)].map(
     ([says, number, codes = '', inEachLine]): OutputCondition => {
       const patterns = [...codes.matchAll(/`([^`]+)`/g)].map(([, code = '']) => toPattern(code))
-      const count = (text: string) => text.match(new RegExp(patterns.join('|'), 'g'))?.length ?? 0
+      const pattern = new RegExp(patterns.join('|'), 'g')
+      const count = (text: string) => text.match(pattern)?.length ?? 0
       if (inEachLine !== undefined) {
         return {
           says,
           holds: ({ output }) => lines(output).length > 0 && lines(output).every(count),
+          isDecisive: (line) => isFilled(line) && count(line) === 0,
         }
       }
-      if (number === undefined) return { says, holds: ({ output }) => count(output) > 0 }
+      const isDecisive = (line: string) => count(line) > 0
+      if (number === undefined)
+        return { says, isDecisive, holds: ({ output }) => count(output) > 0 }
       const wanted = NUMBERS.indexOf(number.toLowerCase())
-      return { says, holds: ({ output }) => count(output) === wanted }
+      return { says, isDecisive, holds: ({ output }) => count(output) === wanted }
     },
   )
   if (/\bnothing\b/i.test(removeQuotes(sentence))) {
-    conditions.push({ says: 'no output', holds: ({ output }) => output.trim() === '' })
+    conditions.push({
+      says: 'no output',
+      holds: ({ output }) => !isFilled(output),
+      isDecisive: isFilled,
+    })
   }
   return conditions
 }
@@ -58,18 +69,24 @@ export function isCheckable(sentence: string): boolean {
  */
 export function findDifference(sentence: string | undefined, ran: BlockOutput): string | undefined {
   const text = sentence ?? ''
-  const missing = readConditions(text).find(({ holds }) => !holds(ran))
+  const printed = { ...ran, output: ran.output.replace(OMISSION, '') }
+  const missing = readConditions(text).find(({ holds }) => !holds(printed))
   if (missing !== undefined) return `expected ${missing.says}`
   const [, wanted = 0] = /\bexit status (\d+)/i.exec(removeQuotes(text)) ?? []
   if (ran.exitCode === Number(wanted)) return undefined
   return `a command ended with exit status ${ran.exitCode}`
 }
 
+/** Returns tests for the lines that decide a sentence. Any other line of an output can be dropped. */
+export const listDecisiveLines = (sentence = ''): readonly LineTest[] =>
+  readConditions(sentence).map(({ isDecisive }) => isDecisive)
+
 /** A lookbehind that rejects a word after `not`, `no`, `never` or `isn't`. */
 const NO_DENIAL = "(?<!(?:\\b(?:[Nn]ot?|[Nn]ever)|n't)(?: yet)?[ \\t]+)"
 
-const lines = (output: string): readonly string[] =>
-  output.split('\n').filter((line) => line.trim() !== '')
+const isFilled = (text: string): boolean => text.trim() !== ''
+
+const lines = (output: string): readonly string[] => output.split('\n').filter(isFilled)
 
 /** Builds a pattern for whole words that are not negated: `healthy` does not match `not healthy`. */
 function toPattern(code: string): string {

@@ -2,13 +2,8 @@ import { chmodSync, mkdirSync, statSync, truncateSync, writeFileSync } from 'nod
 import { dirname, join, relative } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { newFolder } from '../../tests/support/new-folder.ts'
-import {
-  addNamedFiles,
-  chooseFolders,
-  listNamedLeftOut,
-  readIfFile,
-  readRunbookFiles,
-} from './files.ts'
+import { copyFiles, planCopy } from './copy.ts'
+import { addNamedFiles, chooseFolders, listNamedLeftOut, readIfFile } from './files.ts'
 
 /** The text of each file, or its size in bytes. */
 type Files = Readonly<Record<string, string | number>>
@@ -50,11 +45,13 @@ test('without a project file, a page gets its own folder', () => {
   expect(relative(folder, root)).toBe('docs')
 })
 
-test('a copied file keeps its place, content, mode and time', () => {
+test('a copied file keeps its place, content, mode and time', async () => {
   const folder = writeFolder({ 'bin/a.sh': 'date' })
   chmodSync(join(folder, 'bin/a.sh'), 0o750)
   const { mtime } = statSync(join(folder, 'bin/a.sh'))
-  expect(readRunbookFiles(folder)).toEqual([
+  const copied: unknown[] = []
+  await copyFiles(planCopy(folder), async (batch) => void copied.push(...batch))
+  expect(copied).toEqual([
     { path: '/root/runbook/bin/a.sh', content: Buffer.from('date'), mode: 0o750, mtime },
   ])
 })
@@ -67,7 +64,7 @@ test.for<[string, Files, number]>([
   ['a file in a hidden folder', { '.ssh/id': '' }, 0],
   ['a file deep in a folder that is left out', { 'app/node_modules/a/index.js': '' }, 0],
 ])('whether %s is copied', ([, files, count]) => {
-  expect(readRunbookFiles(writeFolder(files)).map(({ path }) => path)).toHaveLength(count)
+  expect(planCopy(writeFolder(files)).map(({ path }) => path)).toHaveLength(count)
 })
 
 test.for<[string, string, Files, readonly string[]]>([

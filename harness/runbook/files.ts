@@ -1,13 +1,14 @@
 /**
- * Reads the files of a procedure. A host gets a copy of one folder, from which some files are left
- * out. The commands of a procedure name scripts in that folder, whose text is read too.
+ * Reads the files of a procedure. A host gets a copy of one folder, which `copy.ts`
+ * makes. The commands of a procedure name scripts in that folder, whose text is read too.
  * `files.decide.ts` has the rules.
  */
 
-import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { type File, HOME } from '../lib/files.ts'
+import { INPUT_LIMITS } from '../lib/input-limits.ts'
 import { scanUserFile } from '../lib/read-file.ts'
+import { describeIfCopied, listEntries } from './copy.ts'
 import {
   belongsToVaultDrill,
   decideFolders,
@@ -19,12 +20,6 @@ import {
   resolveScriptPath,
 } from './files.decide.ts'
 import type { Procedure } from './procedure.ts'
-
-/** A larger file is not copied to a host. */
-const COPY_LIMIT_BYTES = 10 * 2 ** 20
-
-/** A larger file is not taken for a script. */
-const SCRIPT_LIMIT_BYTES = 1_000_000
 
 /**
  * Chooses the folders of a user's procedure. Its commands run in a copy of the project's folder.
@@ -39,7 +34,7 @@ export function chooseFolders(
   const pageFolder = dirname(pageFile)
   const projectFolder = existsSync(projectFile) ? dirname(projectFile) : undefined
   const existsIn = (folder: string, written: string) =>
-    isFileUpTo(resolveScriptPath(folder, written), SCRIPT_LIMIT_BYTES)
+    mayBeScript(resolveScriptPath(folder, written))
   const filesBesidePage = listWords(blocks.join('\n'))
     .filter((written) => existsIn(pageFolder, written))
     .map((written) => ({
@@ -49,37 +44,21 @@ export function chooseFolders(
   return decideFolders({ pageFolder, projectFolder, filesBesidePage })
 }
 
-/** Reads a folder recursively, as files to copy to `~/runbook` on a host. */
-export function readRunbookFiles(folder: string): readonly File[] {
-  // `exclude` keeps the search out of the folders that are left out.
-  return globSync('**', { cwd: folder, exclude: (path) => isLeftOutName(basename(path)) })
-    .filter((path) => isCopied(folder, path))
-    .map((path) => {
-      const { mode, mtime } = statSync(join(folder, path))
-      const content = readFileSync(join(folder, path))
-      return { path: `${HOME}/runbook/${path}`, content, mode: mode & 0o777, mtime }
-    })
-}
-
-const isCopied = (folder: string, path: string): boolean =>
-  !isLeftOutName(basename(path)) && isFileUpTo(join(folder, path), COPY_LIMIT_BYTES)
-
 /**
- * Lists the files of a folder that {@link readRunbookFiles} leaves out, and that a text names. A
+ * Lists the files of a folder that its copy leaves out, and that a text names. A
  * folder that is left out counts as one file.
  * @returns paths below `folder`
  */
 export function listNamedLeftOut(folder: string, texts: readonly string[]): readonly string[] {
   const named = listPathParts(texts)
   return listUserFiles(folder).filter(
-    (path) => named.has(basename(path)) && !isCopied(folder, path),
+    (path) => named.has(basename(path)) && describeIfCopied(folder, path).length === 0,
   )
 }
 
 /** Lists the paths of the user's files below `folder`. A folder that is left out is not entered. */
 function listUserFiles(folder: string, subfolder = ''): readonly string[] {
-  // Like the copy, a glob skips a folder that cannot be read, such as a container's volume.
-  return globSync(['*', '.*'], { cwd: join(folder, subfolder), withFileTypes: true })
+  return listEntries(join(folder, subfolder))
     .filter((entry) => !belongsToVaultDrill(entry.name))
     .flatMap((entry) => {
       const path = join(subfolder, entry.name)
@@ -99,27 +78,46 @@ export function readProcedureTexts({ before, steps, folders }: Procedure): reado
  * those name. Equal texts appear once.
  * @param startFolder where the shell that runs the commands starts
  */
-export function addNamedFiles(commands: readonly string[], startFolder: string): readonly string[] {
+export const addNamedFiles = (
+  commands: readonly string[],
+  startFolder: string,
+): readonly string[] => [
+  ...new Set([...commands, ...listNamedFiles(commands, startFolder).map(({ text }) => text)]),
+]
+
+export type NamedFile = { readonly path: string; readonly text: string }
+
+/**
+ * Lists each file that the commands name, and the files that those name.
+ * @param follow returns the part of a file that can name further files, if any
+ */
+export function listNamedFiles(
+  commands: readonly string[],
+  startFolder: string,
+  follow = (file: NamedFile): string | undefined => file.text,
+): readonly NamedFile[] {
+  const files = new Map<string, NamedFile>()
   // A script often names its neighbours, so remember the folder of each.
   const folderByScript = new Map(commands.map((command) => [command, startFolder]))
   // This loop also visits the scripts that it adds to the map.
   for (const [script, scriptFolder] of folderByScript) {
     for (const word of listWords(script)) {
-      const candidates = listCandidatePaths(word, startFolder, scriptFolder)
-      const file = candidates.find((path) => isFileUpTo(path, SCRIPT_LIMIT_BYTES))
-      if (file === undefined || !mayBeCode(file)) continue
-      folderByScript.set(scanUserFile(file), dirname(file))
+      const path = listCandidatePaths(word, startFolder, scriptFolder).find(mayBeScript)
+      if (path === undefined || !mayBeCode(path) || files.has(path)) continue
+      const file = { path, text: scanUserFile(path) }
+      files.set(path, file)
+      folderByScript.set(follow(file) ?? '', dirname(path))
     }
   }
-  return [...folderByScript.keys()]
+  return [...files.values()]
 }
 
 /** Returns the text of a file, or `undefined` if the path is not a regular file of at most 1 MB. */
 export const readIfFile = (path: string): string | undefined =>
-  isFileUpTo(path, SCRIPT_LIMIT_BYTES) ? scanUserFile(path) : undefined
+  mayBeScript(path) ? scanUserFile(path) : undefined
 
-function isFileUpTo(path: string, limitBytes: number): boolean {
+function mayBeScript(path: string): boolean {
   if (!existsSync(path)) return false
   const stats = statSync(path)
-  return stats.isFile() && stats.size <= limitBytes
+  return stats.isFile() && stats.size <= INPUT_LIMITS.scriptBytes
 }

@@ -38,6 +38,7 @@ import {
 } from './procedure.ts'
 import { DEFAULT_HOST } from './programs.ts'
 import { answerPrompts } from './prompts.ts'
+import { findDamagedScripts, refuseDamage } from './scripts.ts'
 import { checkSettings } from './settings.ts'
 import { checkStubCalls } from './stubs/check.ts'
 import { applySubstitutions, exposeNamedValues, type Values } from './substitutions.ts'
@@ -71,6 +72,7 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   const checked = (read: Procedure) => {
     checkSettings(read, site, source !== undefined)
     const procedure = read.isFreeForm ? read : setValues(prepareSteps(read, operator, site), values)
+    if (source !== undefined) checkScripts(procedure, runbook)
     checkStubCalls(procedure, names, operator.stubs, name)
     const prepared = addPreparation(procedure, seal)
     return seal === 'shamir' ? ensureKeyHolderStep(prepared, source) : prepared
@@ -103,6 +105,11 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
     )
   }
   return checked({ ...readProcedure(findBuiltInPath(name, site)), name })
+}
+
+function checkScripts({ before, steps, folders }: Procedure, runbook?: UserRunbook): void {
+  const commands = [...before, ...steps.flatMap(({ blocks }) => blocks)]
+  refuseDamage(findDamagedScripts(commands, folders.start, runbook?.setup?.run?.command))
 }
 
 /** Adds the manual step of "Before you start", if it applies to this seal. */

@@ -4,6 +4,7 @@ import type { RunbookSite } from './built-in.ts'
 import { isCheckable } from './expected.ts'
 import type { Jump, Procedure, ProcedureStep } from './procedure.ts'
 import { DEFAULT_HOST, findOtherPlatform } from './programs.ts'
+import { findLookalikes } from './scripts.ts'
 import { readOpeningScripts } from './settings.ts'
 
 /**
@@ -45,7 +46,8 @@ function lintBlock(block: string): readonly string[] {
     return advice === undefined ? [] : [`"${command.text}" waits for input: ${advice}`]
   })
   if (problem === undefined) return waiting
-  return [`Bash syntax error: line ${problem.line}: ${problem.why}`, ...waiting]
+  const causes = findLookalikes(block).map(({ line, says }) => `line ${line}: ${says}`)
+  return [`Bash syntax error: line ${problem.line}: ${problem.why}`, ...causes, ...waiting]
 }
 
 function lintStep({ blocks, expected, minutes }: ProcedureStep): readonly string[] {

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
 import { HostUnreachable, loginAsRoot, type Shell, STEP_LIMIT_MS } from '../cluster/shell.ts'
 import type { OperatorHost } from '../cluster/target.ts'
-import { type File, HOME } from '../lib/files.ts'
+import { HOME } from '../lib/files.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Seal } from '../spec/cluster-options.ts'
 import type { Product } from '../spec/product.ts'
 import type { SiteNames } from '../spec/site-names.ts'
-import { readRunbookFiles } from './files.ts'
+import { type CopiedFile, copyFiles, locateCopy, planCopy } from './copy.ts'
 import type { Procedure } from './procedure.ts'
 import type { Stubs } from './stubs/stubs.ts'
 import { openProcess, Terminal } from './terminal.ts'
@@ -24,7 +24,7 @@ type Setting = {
   readonly product?: Product
   readonly stubs?: Stubs
   /** The files that the operator's host has already. */
-  readonly present?: readonly File[]
+  readonly present?: readonly CopiedFile[]
   readonly findLeader?: () => Promise<string>
   /** Provisions an empty host for each lost one, and returns whether any was lost. */
   readonly replaceLostHosts?: () => Promise<boolean>
@@ -46,7 +46,7 @@ done`
 export function createContainerHost(open: () => Promise<Shell>, setting: Setting) {
   const { names, stubs, present = [] } = setting
   // A file is copied again only if its source differs, so that the edits of earlier steps remain.
-  const copied = new Map(present.map((file) => [file.path, file]))
+  const copied = new Map(present.map((file) => [locateCopy(file), file]))
   return {
     ...setting,
     /** Is called before each procedure. The result is disposed of when the procedure ends. */
@@ -57,11 +57,11 @@ export function createContainerHost(open: () => Promise<Shell>, setting: Setting
       const login = node === '' ? loginAsRoot(await open()) : await stubs?.logIn(node, user)
       if (login === undefined) throw new HostUnreachable(`there is no node ${node} here`)
       const home = node === '' ? '' : `${await login.shell.bootId()} ${login.enter.at(-1)}`
-      const files = readRunbookFiles(folders.root)
-      await login.put(
-        files.filter((file) => !isDeepStrictEqual(file, copied.get(home + file.path))),
+      const changed = planCopy(folders.root).filter(
+        (file) => !isDeepStrictEqual(file, copied.get(home + locateCopy(file))),
       )
-      for (const file of files) copied.set(home + file.path, file)
+      await copyFiles(changed, (batch) => login.put(batch))
+      for (const file of changed) copied.set(home + locateCopy(file), file)
       return Terminal.open((command) => openProcess(login.shell, [...login.enter, ...command]))
     },
     /** Tells the host that its files were removed, so that it copies the user's files again. */

@@ -1,9 +1,10 @@
 import { STEP_LIMIT_MS } from '../cluster/shell.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import type { Span } from '../verdict/record/record.ts'
-import { type BlockOutput, findDifference } from './expected.ts'
+import { type BlockOutput, findDifference, listDecisiveLines } from './expected.ts'
 import { type Failure, findDeclared, formatMayFailEntry, RETRY_ADVICE } from './failures.ts'
 import { type Procedure, type ProcedureStep, readMarkdown, shortenPath } from './procedure.ts'
+import { findLookalikes } from './scripts.ts'
 import type { Substitution } from './substitutions.ts'
 import { type LocatedFailure, ShellClosed, type Terminal } from './terminal.ts'
 
@@ -53,10 +54,15 @@ export async function runBlock(
   const result = (ran: BlockOutput, why: string | undefined, summary: string) => {
     return { ran, why, advice: [], summary, tolerated: [...tolerated.values()], negated }
   }
+  const jumps = [step.next, procedure.goOn, ...procedure.steps.map(({ goOn }) => goOn)]
+  const decisiveLines = [
+    step.expected,
+    ...jumps.map((jump) => jump && `\`${jump.printed}\``),
+  ].flatMap((sentence) => listDecisiveLines(sentence))
   try {
     const { failure, ...ran } = await terminal.run(
       step.blocks.join('\n'),
-      { tolerate, onNegated: (span) => negated.push(span) },
+      { tolerate, onNegated: (span) => negated.push(span), decisiveLines },
       STEP_LIMIT_MS,
     )
     if (failure !== undefined) {
@@ -70,6 +76,7 @@ export async function runBlock(
         .replaceAll(/\s*\n\s*/g, ' ')
         .slice(0, 200)
       const ofFailure =
+        findLookalikes(failure.command)[0]?.says ??
         findFailureAdvice(failure.command, ran.output, mayHaveToken(procedure, step)) ??
         adviseMayFail({ ...failure, command: masked })
       const advice = [failure.isRetried ? RETRY_ADVICE : '', ofFailure].filter(Boolean)

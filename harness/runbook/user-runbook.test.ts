@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { loadProject } from '../project/project.ts'
+import { planCopy } from './copy.ts'
 import { describeStep } from './describe-procedure.ts'
-import { readRunbookFiles } from './files.ts'
 import { findProcedure } from './find-procedure.ts'
 import { listProcedures, planRunbook, resolveRunbook } from './user-runbook.ts'
 
@@ -111,7 +111,7 @@ test('a message about a procedure does not repeat the value of a secret', () => 
 
 test('the project file and earlier runs are not copied to the hosts', () => {
   const { folder = '' } = runbookWith('folder: .', { 'reports/20260101T000000Z-a/plan.json': '{}' })
-  expect(readRunbookFiles(folder).map(({ path }) => basename(path))).toEqual(['DR.md'])
+  expect(planCopy(folder).map(({ path }) => basename(path))).toEqual(['DR.md'])
 })
 
 test('the entries of a procedure apply to a run, and are not in its plan', () => {

@@ -11,7 +11,7 @@ import type { SiteNames } from '../spec/site-names.ts'
 import type { RunbookPlan, UserProcedure } from '../verdict/record/plan.ts'
 import { findBuiltInPath, listBuiltInNames, listProcedureNames, namePage } from './built-in.ts'
 import { findSection, readParts } from './import/markdown.ts'
-import { isManifestWithoutJob, proposeCommand, readProgram } from './import/program.ts'
+import { proposeCommand, readProgram } from './import/program.ts'
 import { isBuiltInFormat, readMarkdown, type ShellSettings, shortenPath } from './procedure.ts'
 import type { Values } from './substitutions.ts'
 
@@ -211,21 +211,16 @@ function findFile(folder: string, reference: string, refuse: Refuse): UserProced
     const advice = files.length > 0 ? suggestName(file, files) : `${folder} has no Markdown file`
     refuse(`there is no file ${path}; ${advice}`)
   }
-  if (isManifestWithoutJob(path)) {
-    refuse(
-      `no document of ${file} is a Job or a CronJob; write each item of a List as its own document, with "---" between them`,
-    )
-  }
-  const command = proposeCommand(path, file)
-  if (command) refuse(`${file} is a program; write { run: ${JSON.stringify(command)} }`)
-  if (heading === undefined) return { path }
+  let command: string | undefined
   try {
-    readProcedureTitle({ path, heading })
+    command = proposeCommand(path, file)
+    if (!command && heading !== undefined) readProcedureTitle({ path, heading })
   } catch (error) {
     if (error instanceof WrongInput) refuse(error.message)
     throw error
   }
-  return { path, heading }
+  if (command) refuse(`${file} is a program; write { run: ${JSON.stringify(command)} }`)
+  return heading === undefined ? { path } : { path, heading }
 }
 
 const readProcedureTitle = (source: UserProcedure): string =>

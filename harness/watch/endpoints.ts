@@ -73,7 +73,7 @@ function readAuthorities(env: Env): string {
     readdirSync(folder, { recursive: true, encoding: 'utf8' })
       .map((name) => join(folder, name))
       .filter((path) => statSync(path).isFile())
-      .map(scanUserFile)
+      .map((path) => scanUserFile(path))
       .join('\n')
   const pem =
     readSetting(env, 'CACERT', readUserText) ??

@@ -7,6 +7,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import type { File } from '../../lib/files.ts'
 import { minutes } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
+import { checkFolderSize } from '../../runbook/copy.ts'
 import { CLOCK_PATH } from './clock.ts'
 
 /** Matches Git data and run folders, which are never copied with an application's files. */
@@ -29,8 +30,15 @@ export const readFile = (folder: string, path: string): File => ({
   mode: statSync(join(folder, path)).mode & 0o777,
 })
 
-export const readFolder = (folder: string): readonly File[] =>
-  listFiles(folder).map((path) => readFile(folder, path))
+/** Reads a folder that a service mounts. @throws {WrongInput} if it is past a limit */
+export function readFolder(folder: string): readonly File[] {
+  const files = listFiles(folder).map((path) => ({
+    path,
+    bytes: statSync(join(folder, path)).size,
+  }))
+  checkFolderSize(folder, files, 'mount a smaller folder')
+  return files.map(({ path }) => readFile(folder, path))
+}
 
 /** Formats variables as a file with one `NAME=value` per line. */
 export const toEnvFile = (variables: Readonly<Record<string, string>>): File => ({

@@ -4,15 +4,14 @@
  * that CI, a fresh clone and an auditor's machine get the same answer.
  */
 
+import { closeSync, openSync, readSync } from 'node:fs'
 import { basename, dirname, join, parse, relative, resolve } from 'node:path'
 import { constants, gunzipSync } from 'node:zlib'
 import { loadOnUse } from '../../lib/load-on-use.ts'
+import { scanUserFile } from '../../lib/read-file.ts'
 import { GENERATOR } from '../../report/template.ts'
 import { listWords, mayBeCode, removeCommentLines } from '../../runbook/files.decide.ts'
 import { addNamedFiles, readIfFile } from '../../runbook/files.ts'
-
-/** A file of a folder. `path` is relative to that folder. */
-export type FolderFile = { readonly path: string; readonly content: Buffer }
 
 /** How a text can name a by-product. */
 type Naming = {
@@ -22,42 +21,50 @@ type Naming = {
   readonly run?: string
 }
 
-/** The by-products of a folder, by their path. */
-export type ByProducts = ReadonlyMap<string, Naming>
+/** The by-products of a folder, by their path. Asking how one is named may read it. */
+export type ByProducts = ReadonlyMap<string, () => Naming>
 
 /**
- * Finds the by-products among the files of a folder.
+ * Finds the by-products among the files of a folder. It reads no file that Git ignores.
+ * @param paths all files of `folder`
  * @param projectFolder its `.gitignore` applies too, if `folder` is below it
  */
 export function findByProducts(
   folder: string,
-  files: readonly FolderFile[],
+  paths: readonly string[],
   projectFolder: string,
 ): ByProducts {
   const top = relative(projectFolder, folder).startsWith('..') ? folder : projectFolder
   const isIgnored = createGitFilter(top)
-  const runs = new Set(files.filter(isRunFile).map(({ path }) => dirname(path)))
-  const reports = new Set(files.filter(isReport).map(({ path }) => path))
+  const all = new Set(paths)
+  const runs = new Map<string, boolean>()
+  const isRun = (below: string): boolean => {
+    const file = join(below, 'run.json')
+    if (!runs.has(below)) runs.set(below, all.has(file) && isRunFile(join(folder, file)))
+    return runs.get(below) === true
+  }
+  const hasReport = (path: string) => all.has(path) && isReport(join(folder, path))
   const classify = (path: string): Naming | undefined => {
-    const run = listFolders(path).find(
-      (each) => runs.has(each) || AUDIT_FOLDER.test(basename(each)),
-    )
+    const run = listFolders(path).find((each) => isRun(each) || AUDIT_FOLDER.test(basename(each)))
     if (run !== undefined) return { run: basename(run) }
     const isBesidePage =
       ['report.md', 'junit.xml'].includes(basename(path)) &&
-      reports.has(join(dirname(path), 'report.html'))
-    if (LOG.test(basename(path)) || reports.has(path) || isBesidePage) return {}
+      hasReport(join(dirname(path), 'report.html'))
+    if (LOG.test(basename(path)) || hasReport(path) || isBesidePage) return {}
     // A looser limit in a scenario must not turn its earlier misses into those of another system.
-    if (/\.scenario\.[cm]?[jt]s$/.test(path)) return {}
-    return isIgnored(relative(top, resolve(folder, path))) ? { mayBeInput: true } : undefined
+    return /\.scenario\.[cm]?[jt]s$/.test(path) ? {} : undefined
   }
   return new Map(
-    files.flatMap(({ path }) => {
+    paths.flatMap((path): readonly (readonly [string, () => Naming])[] => {
+      if (isIgnored(relative(top, resolve(folder, path))))
+        return [[path, () => classify(path) ?? INPUT]]
       const naming = classify(path)
-      return naming ? [[path, naming] as const] : []
+      return naming ? [[path, () => naming]] : []
     }),
   )
 }
+
+const INPUT: Naming = { mayBeInput: true }
 
 /** Also matches a rotated log, such as `run.log.2.gz`. */
 const LOG = /\.log([.-]\d+)?(\.gz)?$|^nohup\.out$/
@@ -69,10 +76,9 @@ const AUDIT_FOLDER = /^audit-\d{4}-\d\d-\d\d-to-\d{4}-\d\d-\d\d/
 const listFolders = (path: string): readonly string[] =>
   dirname(path) === '.' ? [] : [...listFolders(dirname(path)), dirname(path)]
 
-function isRunFile({ path, content }: FolderFile): boolean {
-  if (basename(path) !== 'run.json') return false
+function isRunFile(path: string): boolean {
   try {
-    const run = JSON.parse(content.toString())
+    const run = JSON.parse(scanUserFile(path))
     return ['format', 'id', 'asked'].every((key) => key in run)
   } catch {
     return false
@@ -80,8 +86,10 @@ function isRunFile({ path, content }: FolderFile): boolean {
 }
 
 /** `--out` can name any place, and the project does not record it. So the content decides. */
-function isReport({ content }: FolderFile): boolean {
-  const start = content.subarray(0, 1024)
+function isReport(path: string): boolean {
+  const [buffer, file] = [Buffer.alloc(1024), openSync(path, 'r')]
+  const start = buffer.subarray(0, readSync(file, buffer))
+  closeSync(file)
   const text = start.toString('latin1')
   if (text.startsWith('<!doctype html>')) return text.includes(GENERATOR)
   if (!text.startsWith('\x1f\x8b')) return text.startsWith('# HELP vault_drill_')
@@ -140,13 +148,17 @@ export function listNamedByProducts(
   while (texts.length > 0) {
     const isNamed = createNameTest(texts)
     const found = paths.filter(
-      (path) => !named.has(path) && isNamed(path, byProducts.get(path) ?? { mayBeInput: true }),
+      // The widest test comes first, because it needs no content.
+      (path) =>
+        !named.has(path) &&
+        isNamed(path, INPUT) &&
+        isNamed(path, byProducts.get(path)?.() ?? INPUT),
     )
     for (const path of found) named.add(path)
-    texts = found
-      .filter(mayBeCode)
-      .flatMap((path) => readIfFile(join(folder, path)) ?? [])
-      .filter((text) => !text.includes('\0'))
+    texts = found.filter(mayBeCode).flatMap((path) => {
+      const text = readIfFile(join(folder, path))
+      return text === undefined || text.includes('\0') ? [] : text
+    })
   }
   return named.intersection(byProducts)
 }

@@ -1,11 +1,13 @@
-import { relative } from 'node:path'
+import { dirname, relative } from 'node:path'
 import { CLIENT_VARIABLES } from '../../cluster/client-environment.ts'
 import { SERVER_IMAGE } from '../../cluster/pod.ts'
 import { getErrorMessage } from '../../lib/error-message.ts'
+import { scanUserFile } from '../../lib/read-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { listProjectApplications } from '../../project/applications.ts'
 import { isNamed } from '../../project/objectives.ts'
 import type { Project } from '../../project/project.ts'
+import { findDamage, findDamagedScripts, refuseDamage } from '../../runbook/scripts.ts'
 import type { Engine } from '../../sandbox/engine/engine.ts'
 import { type PullOptions, provideImage } from '../../sandbox/images/pull.ts'
 import type { Application } from '../../verdict/record/applications.ts'
@@ -71,7 +73,13 @@ const listApplicationScripts = ({ setup, deploy }: Application): readonly string
  * @throws {WrongInput} with file and line
  */
 export function checkApplications(applications: readonly Application[] = []) {
-  for (const script of applications.flatMap(listApplicationScripts)) listFilesBeside(script)
+  for (const script of applications.flatMap(listApplicationScripts)) {
+    listFilesBeside(script)
+    refuseDamage([
+      findDamage(script),
+      ...findDamagedScripts([scanUserFile(script)], dirname(script)),
+    ])
+  }
   return readComposeFiles(applications).flatMap(({ leftOut }) => leftOut)
 }
 

@@ -1,11 +1,14 @@
+import { dirname } from 'node:path'
 import type { OperatorHost } from '../../cluster/target.ts'
 import { readPolicyFile } from '../../lib/hcl.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
+import { planCopy } from '../../runbook/copy.ts'
 import { findProcedure } from '../../runbook/find-procedure.ts'
 import { refuseToRun } from '../../runbook/import/import.ts'
 import { findMissingHosts } from '../../runbook/import/needs.ts'
 import type { Procedure } from '../../runbook/procedure.ts'
 import { hasNeed } from '../../runbook/procedure-table.ts'
+import { findDamagedScripts, refuseDamage } from '../../runbook/scripts.ts'
 import type { Values } from '../../runbook/substitutions.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import { resolveRelease } from '../../sandbox/images/images.ts'
@@ -54,6 +57,15 @@ export const readProcedures = (
     }
     return procedure
   })
+
+/** @throws {WrongInput} if a folder is too large to copy, or a script of `runbook.setup` cannot run */
+export function checkFolders(procedures: readonly Procedure[], runbook: UserRunbook): void {
+  const setup = runbook.setup?.run?.command
+  const ofSetup = setup && procedures.length > 0 ? [dirname(runbook.project)] : []
+  const roots = procedures.flatMap(({ origin, folders }) => (origin === 'user' ? folders.root : []))
+  for (const folder of new Set([...roots, ...ofSetup])) planCopy(folder)
+  for (const folder of ofSetup) refuseDamage(findDamagedScripts([setup ?? ''], folder))
+}
 
 /** The parts of a system that decide which images its pods can pull. */
 type PodSystem = Pick<System, 'target' | 'product' | 'version' | 'overrides'> & {

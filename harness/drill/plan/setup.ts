@@ -5,10 +5,10 @@
  */
 
 import { hash } from 'node:crypto'
-import { basename, dirname, relative } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import type { ServerFiles } from '../../cluster/target.ts'
 import { fingerprint } from '../../lib/code-version.ts'
-import { HOME } from '../../lib/files.ts'
 import { readFile, scanUserFile } from '../../lib/read-file.ts'
 import { maskSecrets, type Secret } from '../../lib/secret.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
@@ -16,7 +16,7 @@ import { convertYaml, parseYaml } from '../../lib/yaml.ts'
 import { getClusterEntry } from '../../project/clusters.ts'
 import type { Project } from '../../project/project.ts'
 import { readConfigFile } from '../../project/user-config.ts'
-import { readRunbookFiles } from '../../runbook/files.ts'
+import { type CopiedFile, listCopiedFiles } from '../../runbook/copy.ts'
 import {
   type FindOptions,
   findProcedure,
@@ -185,7 +185,7 @@ type DescribedFolder = {
 /** The audit report plans every scenario of a project, and they all get the same folders. */
 const describedFolders = new WeakMap<Project['runbook'], Map<string, DescribedFolder>>()
 
-/** Hashes the files that are copied from a folder. */
+/** Hashes the files that are copied from a folder, one at a time. A by-product is read only if it is named. */
 function describeFolder(
   folder: string,
   project: Project,
@@ -195,32 +195,28 @@ function describeFolder(
   describedFolders.set(project.runbook, known)
   const cached = known.get(folder)
   if (cached) return cached
-  const copied = readRunbookFiles(folder)
-    .map(({ path, content, mode = 0 }) => ({
-      path: relative(`${HOME}/runbook`, path),
-      content: Buffer.from(content),
-      mode,
-    }))
-    .toSorted((a, b) => byKey([a.path], [b.path]))
-  const byProducts = findByProducts(folder, copied, project.file ? dirname(project.file) : folder)
-  const files = copied.map(({ path, content, mode }) => ({
+  const copied = listCopiedFiles(folder).toSorted((a, b) => byKey([a.path], [b.path]))
+  const paths = copied.map(({ path }) => path)
+  const byProducts = findByProducts(folder, paths, project.file ? dirname(project.file) : folder)
+  const hashFile = ({ path, mode }: CopiedFile) => ({
     path,
     isExecutable: (mode & 0o100) !== 0,
-    sha256: hash('sha256', maskSecrets(content.toString('latin1'), secrets)),
-  }))
-  const paths = files.map(({ path }) => path)
+    sha256: hash('sha256', maskSecrets(readFileSync(join(folder, path), 'latin1'), secrets)),
+  })
   const byName = Map.groupBy(
-    files.filter(({ path }) => !byProducts.has(path)),
+    copied.filter(({ path }) => !byProducts.has(path)).map(hashFile),
     ({ path }) => (path.includes('/') ? `folder ${path.split('/')[0]}` : `file ${path}`),
   )
-  const namedBy = new Map<string, ReadonlySet<string>>()
+  const namedBy = new Map<string, readonly unknown[]>()
   const described: DescribedFolder = {
     parts: [...byName].map(([part, same]) => ({ part, value: digest(() => same) })),
     listNamed(commands) {
       const key = commands.join('\n')
-      const named = namedBy.get(key) ?? listNamedByProducts(folder, paths, byProducts, commands)
-      namedBy.set(key, named)
-      return files.filter(({ path }) => named.has(path))
+      if (!namedBy.has(key)) {
+        const named = listNamedByProducts(folder, paths, byProducts, commands)
+        namedBy.set(key, copied.filter(({ path }) => named.has(path)).map(hashFile))
+      }
+      return namedBy.get(key) ?? []
     },
   }
   known.set(folder, described)

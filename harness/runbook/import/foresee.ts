@@ -3,19 +3,22 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { OperatorHost } from '../../cluster/target.ts'
+import { readUserText } from '../../lib/read-file.ts'
 import { readYamlValues } from '../../lib/yaml.ts'
 import { readBash } from '../bash.ts'
 import { findDeclared, listRetries, RETRY_ADVICE } from '../failures.ts'
 import { listPathParts } from '../files.decide.ts'
 import { addNamedFiles, listNamedLeftOut, readProcedureTexts } from '../files.ts'
 import { adviseProgram, describeLeftOut } from '../hints.ts'
-import { type Procedure, readMarkdown } from '../procedure.ts'
+import { type Procedure, shortenPath } from '../procedure.ts'
 import { PROGRAMS } from '../programs.ts'
 import { findLineInFile } from '../run-block.ts'
+import { findDamagedScripts, findLookalikes, isShellScript, listScripts } from '../scripts.ts'
 import { applySubstitutions } from '../substitutions.ts'
 import type { UserRunbook } from '../user-runbook.ts'
 import type { ImportFinding } from './findings.ts'
 import { findObstacles } from './manifest.ts'
+import { detectKind } from './program.ts'
 
 /**
  * Lists the files, programs and Secrets that a procedure names, and that the sandbox may lack,
@@ -54,8 +57,39 @@ export function foreseeGaps(
     return [...files.map(describeLeftOut), ...programs.map(lacks)].map((says) => ({ line, says }))
   })
   const ofManifest = checkManifest(procedure.path, runbook, operator).filter(({ stops }) => !stops)
-  return [...ofSteps, ...checkRetries(procedure, runbook), ...ofManifest]
+  return [
+    ...checkCharacters(procedure, runbook),
+    ...ofSteps,
+    ...checkRetries(procedure, runbook),
+    ...ofManifest,
+  ]
 }
+
+/** Names what an editor has changed in the commands, and in the scripts that they run. */
+function checkCharacters(
+  { path, before, steps, folders }: Procedure,
+  { setup }: UserRunbook,
+): readonly ImportFinding[] {
+  const all = [...before.map((block) => ({ line: 1, blocks: [block] })), ...steps]
+  const ofPage = all
+    .flatMap((step) => findLookalikes(step.blocks.join('\n')).map((found) => ({ ...found, step })))
+    .slice(0, MAX_NAMED_CHARACTERS)
+    .map(({ step, line, says }) => ({ line: findLineInFile(path, step, line) ?? step.line, says }))
+  const commands = all.flatMap(({ blocks }) => blocks)
+  const ofScripts = listScripts(commands, folders.start)
+    .filter(({ isForBash }) => isForBash)
+    .flatMap((file) =>
+      findLookalikes(file.text).map(
+        ({ line, says }) => `in line ${line} of ${shortenPath(file.path)}, ${says}`,
+      ),
+    )
+    .slice(0, MAX_NAMED_CHARACTERS)
+  const damage = findDamagedScripts(commands, folders.start, setup?.run?.command)
+  const line = steps[0]?.line ?? 1
+  return [...ofPage, ...[...damage, ...ofScripts].map((says) => ({ line, says }))]
+}
+
+const MAX_NAMED_CHARACTERS = 20
 
 /** Reports each `COMMAND && break` in a loop, unless the project allows that command to fail. */
 function checkRetries(
@@ -77,8 +111,6 @@ function checkRetries(
   )
 }
 
-const isShellScript = (text: string): boolean => /^#!.*\b(ba|da)?sh\b/.test(text)
-
 const listSetupTexts = ({ setup }: UserRunbook, folder: string): readonly string[] =>
   setup?.run ? addNamedFiles([setup.run.command], folder) : []
 
@@ -91,8 +123,8 @@ export function checkManifest(
   runbook: UserRunbook,
   { pods }: OperatorHost,
 ): readonly ImportFinding[] {
-  if (path === runbook.project || !/\.ya?ml$/.test(path)) return []
-  const text = applySubstitutions(readMarkdown(path), runbook.substitutions).executed
+  if (path === runbook.project || detectKind(path) !== 'job') return []
+  const text = applySubstitutions(readUserText(path), runbook.substitutions).executed
   const locate = (word: string) => text.slice(0, text.indexOf(word)).split('\n').length
   const objects = readYamlValues(text).flatMap((each) => each ?? [])
   const kinds = objects

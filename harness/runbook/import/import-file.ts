@@ -152,5 +152,11 @@ function importProgram(
   }
   findings.push(...imported.findings, ...foreseeGaps(imported.procedure, runbook, operator))
   findings.push(...findMissingHosts(imported.procedure, context))
-  return { ...imported, findings, sections: [], replaces: name, needsSection: false }
+  return {
+    ...imported,
+    findings: deduplicateFindings(findings),
+    sections: [],
+    replaces: name,
+    needsSection: false,
+  }
 }

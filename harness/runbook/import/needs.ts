@@ -10,6 +10,7 @@ import { ENVIRONMENT } from '../lint.ts'
 import type { Procedure, ProcedureStep } from '../procedure.ts'
 import { hasNeed, hasRole } from '../procedure-table.ts'
 import { findOtherPlatform, hasLogins, PROGRAMS } from '../programs.ts'
+import { findLookalikes } from '../scripts.ts'
 import { applySubstitutions } from '../substitutions.ts'
 import { SNAPSHOT_CHECKS } from '../user-runbook.ts'
 import {
@@ -113,6 +114,12 @@ export function findNeeds(
     const unread = problem && { line: problem.line, says: `Bash syntax error: ${problem.why}` }
     return [...placeholders, ...unset, ...(unread ? [{ ...unread, stops: true }] : [])]
   })
+  // Such a character may be the cause of any other finding.
+  const lookalikes = scripts.flatMap(({ step, text }) =>
+    findLookalikes(text).map(({ line, says }) => {
+      return { line: step.line + line - 1, says, isLikelyToStop: true }
+    }),
+  )
   const making = scripts.flatMap(({ text }) => text.split('\n')).filter((line) => MAKES.test(line))
   const functions = new Set(scripts.flatMap((script) => [...script.functions]))
   const ofPrograms = calls
@@ -133,7 +140,7 @@ export function findNeeds(
     if (/ (put|write) /.test(call.all)) writes.add(call.all)
     return findings
   })
-  return [...ofPrograms, ...ofScripts, ...ofNames]
+  return [...lookalikes, ...ofPrograms, ...ofScripts, ...ofNames]
 }
 
 /** Asks for the value of each placeholder in a line. */
@@ -208,6 +215,8 @@ function checkProgram(
   folder: string,
   { runbook, operator }: ImportContext,
 ) {
+  const [lookalike] = findLookalikes(name)
+  if (lookalike) return [{ line, says: lookalike.says, stops: true }]
   const [script = name] = /^(bash|sh|source|\.|python3)$/.test(name) ? words.slice(0, 1) : []
   if (/[$`]|^-/.test(script) || (/^kubectl /.test(text) && name !== 'kubectl')) return []
   if (script.includes('/') || script !== name) {

@@ -1,13 +1,14 @@
 import { statSync } from 'node:fs'
 import { basename } from 'node:path'
+import { isMap, isSeq } from 'yaml'
 import { shellQuote } from '../../lib/quoted.ts'
+import { readFile, readUserText, scanUserFile } from '../../lib/read-file.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { convertYaml, parseYaml } from '../../lib/yaml.ts'
 import type { UserProcedure } from '../../verdict/record/plan.ts'
 import { readBash, type ShellCommand, unwrapCommand } from '../bash.ts'
-import { type ProcedureStep, readMarkdown } from '../procedure.ts'
+import type { ProcedureStep } from '../procedure.ts'
 import { PROGRAMS } from '../programs.ts'
-
-const YAML = /\.ya?ml$/
-const JOB = /^kind: *["']?(Cron)?Job\b/m
 
 /** Returns the only step of a `run` command or of a manifest, or `undefined` for Markdown. */
 export function readProgram({
@@ -20,16 +21,39 @@ export function readProgram({
     const title = `Run ${listPrograms(run.command)[0] ?? commands[0]?.name ?? 'the command'}`
     return { title, line: run.line, text: '', blocks: [run.command] }
   }
-  if (!YAML.test(path) || !JOB.test(readMarkdown(path))) return undefined
+  if (detectKind(path) !== 'job') return undefined
   // The manifest is part of the command, so that substitutions apply to it.
-  const block = `drill-job <<'END_OF_MANIFEST'\n${readMarkdown(path).trimEnd()}\nEND_OF_MANIFEST`
+  const block = `drill-job <<'END_OF_MANIFEST'\n${readUserText(path).trimEnd()}\nEND_OF_MANIFEST`
   return { title: `Run ${basename(path)}`, line: 1, text: '', blocks: [block] }
 }
 
-/** Whether a file is a Kubernetes manifest in which no document is a Job or a CronJob. */
-export function isManifestWithoutJob(path: string): boolean {
-  const text = YAML.test(path) ? readMarkdown(path) : ''
-  return /^apiVersion:/m.test(text) && !JOB.test(text)
+/**
+ * Tells a manifest with a Job from a playbook, by its parsed contents.
+ * @returns `undefined` for a page or a script
+ * @throws {WrongInput} for a YAML or JSON file that is neither
+ */
+export function detectKind(path: string): 'job' | 'playbook' | undefined {
+  if (!/\.(ya?ml|json)$/i.test(path)) return undefined
+  return readFile(path, (text) => {
+    // kubectl and Ansible accept some texts that our parser rejects, so the contents decide first.
+    const documents = parseYaml(text)
+    const kinds = documents.flatMap((each) => (isMap(each.contents) && each.get('kind')) || [])
+    const isList = documents.some(({ contents }) => isSeq(contents))
+    if (isList && kinds.length === 0) return 'playbook'
+    for (const each of documents) if (each.errors.length === 0) convertYaml(each, text)
+    if (kinds.some((kind) => kind === 'Job' || kind === 'CronJob')) return 'job'
+    const [error] = documents.flatMap(({ errors }) => errors)
+    if (error !== undefined) {
+      throw new WrongInput(
+        `line ${error.linePos?.[0].line}: ${error.message}. If this file is a template, use the rendered file`,
+      )
+    }
+    throw new WrongInput(
+      kinds.length > 0
+        ? 'no document is a Job or a CronJob; write each item of a List as its own document, with "---" between them'
+        : 'this is neither a playbook, which is a list of plays, nor a manifest with "kind: Job" or "kind: CronJob"',
+    )
+  })
 }
 
 /**
@@ -37,9 +61,11 @@ export function isManifestWithoutJob(path: string): boolean {
  * @param name the file's path from the project's folder
  */
 export function proposeCommand(path: string, name: string): string | undefined {
-  const text = readMarkdown(path)
+  const text = scanUserFile(path)
   const file = /^[\w./-]+$/.test(name) ? name : shellQuote(name)
-  if (YAML.test(path)) return JOB.test(text) ? undefined : `ansible-playbook -i INVENTORY ${file}`
+  const kind = detectKind(path)
+  if (kind !== undefined)
+    return kind === 'job' ? undefined : `ansible-playbook -i INVENTORY ${file}`
   // A deployment may set the mode of a script, which its repository lacks.
   const [, interpreter] = /^#! ?(?:\S*\/env +)?(\S+)/.exec(text) ?? []
   if (interpreter && (statSync(path).mode & 0o111) === 0) return `${basename(interpreter)} ${file}`

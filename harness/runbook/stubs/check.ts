@@ -8,6 +8,7 @@ import {
   Unsupported,
 } from '../../cluster/stubs/stub.ts'
 import { joinParts } from '../../lib/explained-error.ts'
+import { INPUT_LIMITS } from '../../lib/input-limits.ts'
 import { scanUserFile } from '../../lib/read-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { SiteNames } from '../../spec/site-names.ts'
@@ -172,6 +173,9 @@ class StubCallChecker {
   readonly #functions = new Map<string, readonly Call[]>()
   /** The functions and scripts that are being visited, to stop endless recursion. */
   readonly #open = new Set<string>()
+  /** The calls that were checked. Functions that call each other twice would take exponential time. */
+  readonly #checked = new Set<string>()
+  #depth = 0
 
   constructor(folder: string, site: SiteNames, stubs: readonly Stub[]) {
     this.#folder = folder
@@ -187,21 +191,27 @@ class StubCallChecker {
     input?: Call['input'],
   ): void {
     const { commands, functions } = readBash(text)
+    const byFunction = Map.groupBy(commands, ({ inFunction }) => inFunction)
     const listCalls = (name: string | undefined) =>
-      commands
-        .filter(({ inFunction }) => inFunction === name)
-        .map((command) => ({
-          words: [command.name, ...command.words],
-          // Inside a function, assume that the caller provides standard input.
-          input: command.input ?? input ?? (name === undefined ? undefined : ('loop' as const)),
-          stdin: command.stdin,
-          source: () => toSource(command),
-        }))
+      (byFunction.get(name) ?? []).map((command) => ({
+        words: [command.name, ...command.words],
+        // Inside a function, assume that the caller provides standard input.
+        input: command.input ?? input ?? (name === undefined ? undefined : ('loop' as const)),
+        stdin: command.stdin,
+        source: () => toSource(command),
+      }))
     for (const name of functions) this.#functions.set(name, listCalls(name))
+    if (functions.size > 0) this.#checked.clear()
     for (const call of listCalls(undefined)) this.#call(call, host)
   }
 
   #call(call: Call, host: Host): void {
+    if (++this.#depth > INPUT_LIMITS.nesting) {
+      const { path, line } = call.source()
+      throw new WrongInput(
+        `${shortenPath(path)}:${line}: the commands are nested more than ${INPUT_LIMITS.nesting} levels deep`,
+      )
+    }
     const [path = '', ...args] = call.words
     const body = this.#functions.get(path)
     const name = path.replace(/^(\/usr)?\/s?bin\//, '')
@@ -211,12 +221,16 @@ class StubCallChecker {
     else if (/^(\.|source)$/.test(name)) this.#file(args[0] ?? '', call, host)
     else if (name === 'eval') this.#nested({ command: args.join(' ') }, call, host)
     else this.#stub(name, call, host)
+    this.#depth--
   }
 
   /** Checks a function's body. `"$@"` expands to the arguments, unless the function changes them. */
   #function(body: readonly Call[], { words: [name = '', ...args] }: Call, host: Host): void {
     const isKept = !body.some(({ words: [first] }) => first === 'shift' || first === 'set')
+    const key = JSON.stringify([name, args, host])
+    if (this.#checked.has(key)) return
     this.#once(name, () => {
+      this.#checked.add(key)
       for (const call of body) {
         const words = call.words.flatMap((word) => (isKept && word === '$@' ? args : word))
         this.#call({ ...call, words }, host)

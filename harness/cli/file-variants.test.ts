@@ -1,0 +1,290 @@
+import { execFileSync } from 'node:child_process'
+import {
+  closeSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { callDrill } from '../../tests/support/call-drill.ts'
+import { CHECKOUT } from '../../tests/support/checkout.ts'
+import { newFolder } from '../../tests/support/new-folder.ts'
+import { writeProject } from '../../tests/support/write-quarter.ts'
+import { askForKeys } from '../backup/keys.ts'
+import { readCompose } from '../drill/applications/compose.ts'
+import { resolveSystem } from '../drill/plan/system.ts'
+import { formatBytes } from '../lib/bytes.ts'
+import { INPUT_LIMITS } from '../lib/input-limits.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { loadProject } from '../project/project.ts'
+import { readRequirements } from '../project/requirements.ts'
+import {
+  checkSigner,
+  getSignatureNamespace,
+  requireSigners,
+  signatureFile,
+} from '../verdict/record/signature.ts'
+
+/**
+ * Each kind of file, in each form in which people save it. A variant gives the result of the plain
+ * file, or a refusal with the file, the line and the cause.
+ */
+
+const utf16 = (text: string) => Buffer.from(text, 'utf16le')
+
+/** Who reads the file in production. */
+type Reader = 'only we' | 'the server' | 'Bash'
+
+type Variant = readonly [
+  name: string,
+  save: (text: string) => string | Buffer,
+  refusals: Partial<Record<Reader, RegExp>>,
+]
+
+const byOthers = (cause: RegExp) => ({ 'the server': cause, Bash: cause })
+const byParsers = (cause: RegExp) => ({ 'only we': cause, 'the server': cause })
+
+const VARIANTS: readonly Variant[] = [
+  ['a byte order mark', (text) => `\uFEFF${text}`, byOthers(/\b1: .*byte order mark/)],
+  ['UTF-16', (text) => utf16(`\uFEFF${text.replaceAll('\n', '\r\n')}`), byOthers(/:1: .*UTF-16/)],
+  ['big-endian UTF-16', (text) => utf16(`\uFEFF${text}`).swap16(), byOthers(/:1: .*UTF-16/)],
+  ['CRLF', (text) => text.replaceAll('\n', '\r\n'), { Bash: /:1: .*CRLF/ }],
+  [
+    'CRLF from line 3 on',
+    (text) => text.replaceAll(/(?<=\n.*\n.*)\n/g, '\r\n'),
+    { Bash: /:3: .*CRLF/ },
+  ],
+  ['no final line break', (text) => text.trimEnd(), {}],
+  ['Windows-1252', (text) => Buffer.from(text, 'latin1'), byParsers(/:2: .*not valid UTF-8/)],
+  ['UTF-16 without its mark', utf16, { ...byParsers(/:1: .*UTF-16/), Bash: /:1: .*UTF-16/ }],
+]
+
+type Kind = {
+  readonly file: string
+  readonly reader: Reader
+  /** Line 2 has a character that is not ASCII. */
+  readonly text: string
+  /** The entries of the project file that name the file. */
+  readonly project?: object
+  /** Returns a result that depends on the file. It runs in the project's folder. */
+  readonly read: () => Promise<string> | string
+  readonly shows: string
+}
+
+async function call(line: string): Promise<string> {
+  const { status, stdout, stderr } = await callDrill(line.split(' '))
+  if (status === 64) throw new WrongInput(stderr)
+  return stdout + stderr
+}
+
+const dryRun = (args: string) => () => call(`run --dry-run --verbose ${args}`)
+const HEAD = '# Vault\n# Jürgen\n'
+const SHARE = 'Ab+/'.repeat(11)
+const [PUBLIC_KEY, SIGNATURE] = signEmptyText()
+
+function signEmptyText(): readonly [publicKey: string, signature: Buffer] {
+  using stack = new DisposableStack()
+  const key = join(mkdtempSync(join(tmpdir(), 'variants-')), 'key')
+  stack.defer(() => rmSync(dirname(key), { recursive: true }))
+  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
+  const args = ['-q', '-Y', 'sign', '-f', key, '-n', getSignatureNamespace('operator')]
+  return [readFileSync(`${key}.pub`, 'utf8'), execFileSync('ssh-keygen', args, { input: '' })]
+}
+
+const withProcedure = (entry: object) => ({ runbook: { procedures: { 'start-nodes': entry } } })
+
+const KINDS: Readonly<Record<string, Kind>> = {
+  'a project file': {
+    file: 'vault-drill.yaml',
+    reader: 'only we',
+    text: `${HEAD}objectives:\n  rto: 17min\n  rpo: 1h\nbackups:\n  every: 10min\n`,
+    read: dryRun('full-restore'),
+    shows: '17 min',
+  },
+  requirements: {
+    file: 'plan.yaml',
+    reader: 'only we',
+    text: `${HEAD}- title: Für alle\n  source: DR 4\n  scenarios: [leader-crash]\n`,
+    project: { requirements: 'plan.yaml' },
+    read: () => JSON.stringify(readRequirements(loadProject('.'))),
+    shows: 'Für alle',
+  },
+  'a page': {
+    file: 'start.md',
+    reader: 'only we',
+    text: '# Start\nCall Jürgen, 7 min.\n\n```sh\nssh vault-1 \\\n  sudo systemctl start vault\n```\n',
+    read: () => call('runbook import start.md --as start-nodes'),
+    shows: 'Call Jürgen, 7 min',
+  },
+  'a Job': {
+    file: 'job.yaml',
+    reader: 'only we',
+    text: 'kind: Job\n# Jürgen\napiVersion: batch/v1\nmetadata: { name: save }\nspec:\n  suspend: true\n',
+    read: () => call('runbook import job.yaml --as backup --on kubernetes'),
+    shows: 'the Job save is suspended',
+  },
+  'a playbook': {
+    file: 'start.yml',
+    reader: 'only we',
+    text: `${HEAD}- hosts: all\n  tasks: []\n`,
+    read: () => call('runbook import start.yml --as start-nodes'),
+    shows: 'ansible-playbook',
+  },
+  'Helm values': {
+    file: 'values.yaml',
+    reader: 'only we',
+    text: `${HEAD}server:\n  ha:\n    enabled: true\n    replicas: 5\n    raft:\n      enabled: true\n`,
+    project: { targets: { kubernetes: { values: 'values.yaml' } } },
+    read: dryRun('leader-crash --on kubernetes'),
+    shows: '5 nodes',
+  },
+  'alert rules': {
+    file: 'alerts.yml',
+    reader: 'only we',
+    text: `${HEAD}groups:\n- name: vault\n  rules:\n  - alert: Sealed\n    expr: vault_core_unsealed == 0\n`,
+    project: { alerts: { rules: 'alerts.yml' } },
+    read: () => JSON.stringify(resolveSystem(loadProject('.')).cluster.alerts),
+    shows: 'Sealed',
+  },
+  'a Compose file': {
+    file: 'compose.yaml',
+    reader: 'only we',
+    text: `${HEAD}services:\n  shop:\n    image: shop:7\n`,
+    read: () => JSON.stringify(readCompose({ name: 'shop', compose: 'compose.yaml' }, {})),
+    shows: 'shop:7',
+  },
+  'key shares': {
+    file: 'keys.txt',
+    reader: 'only we',
+    text: `${HEAD}Unseal Key 1: ${SHARE}\n`,
+    async read() {
+      const sharesFd = openSync('keys.txt', 'r')
+      onTestFinished(() => closeSync(sharesFd))
+      const seal = { type: 'shamir', threshold: 1, shares: 1 }
+      const { shares } = await askForKeys(seal, { sharesFd }, false, new AbortController().signal)
+      return shares.map((share) => share.reveal()).join()
+    },
+    shows: SHARE,
+  },
+  'allowed signers': {
+    file: 'allowed_signers',
+    reader: 'only we',
+    text: `ada@example.com ${PUBLIC_KEY}# Jürgen\n`,
+    read() {
+      writeFileSync('SHA256SUMS', '')
+      writeFileSync(signatureFile('operator'), SIGNATURE)
+      return (
+        checkSigner('.', 'operator', 'ada@example.com', requireSigners('allowed_signers')) ??
+        'verified'
+      )
+    },
+    shows: 'verified',
+  },
+  'a server configuration': {
+    file: 'vault.hcl',
+    reader: 'the server',
+    text: `${HEAD}storage "raft" {\n  path = "/srv/vault"\n}\nlistener "tcp" {\n  address = "0.0.0.0:8200"\n  tls_disable = true\n}\napi_addr = "http://vault-1:8200"\ncluster_addr = "https://vault-1:8201"\ndisable_mlock = true\n`,
+    project: { server: { config: 'vault.hcl' } },
+    read: dryRun('leader-crash'),
+    shows: 'your configuration',
+  },
+  'a policy': {
+    file: 'app.hcl',
+    reader: 'the server',
+    text: `${HEAD}path "secret/*" {\n  capabilities = ["read"]\n}\n`,
+    project: { server: { policies: 'app.hcl' } },
+    read: dryRun('leader-crash'),
+    shows: 'leader-crash',
+  },
+  'a script': {
+    file: 'start.sh',
+    reader: 'Bash',
+    text: '#!/bin/bash\n# Jürgen\nssh vault-1 sudo systemctl start vault\n',
+    project: withProcedure({ run: './start.sh' }),
+    read: dryRun('leader-crash'),
+    shows: 'start.sh',
+  },
+  'a sourced file': {
+    file: 'vault.env',
+    reader: 'Bash',
+    text: 'node=vault-1\n# Jürgen\nexport VAULT_FORMAT=json\n',
+    project: withProcedure({ run: '. ./vault.env && ssh vault-1 sudo systemctl start vault' }),
+    read: dryRun('leader-crash'),
+    shows: 'vault.env',
+  },
+}
+
+/** Enters a new project, and returns a function that reads one form of the file. */
+function enter({ file, project = {}, read }: Kind) {
+  const before = process.cwd()
+  onTestFinished(() => process.chdir(before))
+  process.chdir(writeProject(newFolder(), project))
+  return async (content: string | Buffer, bytes?: number) => {
+    writeFileSync(file, content, { mode: 0o755 })
+    if (bytes !== undefined) truncateSync(file, bytes)
+    return await read()
+  }
+}
+
+async function refusalOf(result: Promise<string>, { file }: Kind): Promise<string> {
+  const error = await result.catch((thrown) => thrown)
+  expect(error).toBeInstanceOf(WrongInput)
+  expect(error.message).toContain(file === 'keys.txt' ? 'file descriptor' : file)
+  expect(error.message).not.toContain(SHARE)
+  return error.message
+}
+
+describe.each(Object.entries(KINDS))('%s', (_, kind) => {
+  test.for(VARIANTS)('with %s', async ([, save, refusals]) => {
+    const read = enter(kind)
+    const cause = refusals[kind.reader]
+    if (cause) return expect(await refusalOf(read(save(kind.text)), kind)).toMatch(cause)
+    const plain = await read(kind.text)
+    expect(plain).toContain(kind.shows)
+    expect(await read(save(kind.text))).toBe(plain)
+  })
+})
+
+const listKinds = (pattern: RegExp) =>
+  Object.entries(KINDS).filter(([, { file }]) => pattern.test(file))
+
+test.for(listKinds(/\.(ya?ml|hcl)$/))(
+  '%s that is indented with non-breaking spaces',
+  async ([, kind]) => {
+    const text = kind.text.replaceAll(/^ +/gm, (spaces) => '\u00A0'.repeat(spaces.length))
+    const line = text.slice(0, text.indexOf('\u00A0')).split('\n').length
+    expect(await refusalOf(enter(kind)(text), kind)).toMatch(
+      new RegExp(`\\b${line}: .*non-breaking space \\(U\\+00A0\\)`),
+    )
+  },
+)
+
+test.for(listKinds(/(?<!\.sh|\.env)$/))('%s of 3 GB', async ([, kind]) => {
+  expect(await refusalOf(enter(kind)(kind.text, 3e9), kind)).toContain('larger than 10 MB')
+})
+
+const NESTED: Readonly<Record<string, string>> = {
+  yaml: `x: ${'['.repeat(5000)}${']'.repeat(5000)}`,
+  yml: `${'- '.repeat(5000)}x`,
+  hcl: 'a {'.repeat(5000),
+  md: `${'> '.repeat(5000)}vault status`,
+}
+
+test.for(listKinds(/\.(ya?ml|hcl|md)$/))('%s with 5,000 levels', async ([, kind]) => {
+  const text = NESTED[kind.file.replace(/.*\./, '')] ?? ''
+  expect(await refusalOf(enter(kind)(text), kind)).toMatch(/line 1: .*nested more than 64 levels/)
+})
+
+test('the reference states each limit', () => {
+  const page = readFileSync(join(CHECKOUT, 'docs/reference/files.md'), 'utf8')
+  const missing = Object.entries(INPUT_LIMITS).filter(([name, limit]) => {
+    const size = limit % 2 ** 20 === 0 ? `${limit / 2 ** 20} MiB` : formatBytes(limit)
+    return !page.includes(name.endsWith('Bytes') ? size : limit.toLocaleString('en'))
+  })
+  expect(missing).toEqual([])
+})
