@@ -28,16 +28,21 @@ export function readAlerts(
   labels: UserAlerts['labels'] = {},
 ): { readonly alerts: UserAlerts; readonly replacements: readonly Replacement[] } {
   const all = parseGroups(text)
-  const recorded = all.flatMap(({ rules }) => rules ?? []).filter(({ record }) => record)
+  const recorded = Map.groupBy(
+    all.flatMap(({ rules }) => rules ?? []).filter(({ record }) => record),
+    ({ record }) => String(record),
+  )
   const isUseful = (rule: Rule) => !rule.alert || isAboutVault(rule, recorded, labels)
   const replacements = listAlertRules(all)
     .filter((rule) => !isUseful(rule))
     .map(({ alert }): Replacement => {
       return { file, setting: String(alert), written: `alert: ${alert}`, reason: 'outside-service' }
     })
+  const seen = new Set<unknown>()
   const groups = all.map((group, i) => {
     // Group names must be unique in one file, but the input may join several files.
-    const isRepeated = all.slice(0, i).some(({ name }) => name === group.name)
+    const isRepeated = seen.has(group.name)
+    seen.add(group.name)
     const name = isRepeated ? `${group.name} ${i + 1}` : group.name
     const names = { written: `name: ${group.name}`, used: `name: ${name}` }
     if (isRepeated) replacements.push({ file, setting: 'groups.name', ...names, reason: 'sandbox' })
@@ -77,7 +82,7 @@ const listAlertRules = (groups: readonly Group[]): readonly Rule[] =>
  */
 function isAboutVault(
   rule: Rule,
-  recorded: readonly Rule[],
+  recorded: RecordingRules,
   { job }: UserAlerts['labels'],
 ): boolean {
   const text = expandExpression(rule, recorded)
@@ -93,12 +98,18 @@ function isAboutVault(
   )
 }
 
+/** The recording rules, by the name of their metric. */
+type RecordingRules = ReadonlyMap<string, readonly Rule[]>
+
 /** Returns the expression of a rule, followed by the recording rules that it depends on. */
-function expandExpression({ expr }: Rule, recorded: readonly Rule[]): string {
-  const metrics: readonly string[] = String(expr).match(/[\w:]+/g) ?? []
-  const isRead = ({ record }: Rule) => metrics.includes(String(record))
-  const others = recorded.filter((rule) => !isRead(rule))
-  return [expr, ...recorded.filter(isRead).map((rule) => expandExpression(rule, others))].join('\n')
+function expandExpression({ expr }: Rule, recorded: RecordingRules): string {
+  const expressions = new Set([String(expr)])
+  // This loop also visits the expressions that it adds.
+  for (const text of expressions) {
+    const rules = (text.match(/[\w:]+/g) ?? []).flatMap((metric) => recorded.get(metric) ?? [])
+    for (const rule of rules) expressions.add(String(rule.expr))
+  }
+  return [...expressions].join('\n')
 }
 
 function parseGroups(text: string): readonly Group[] {

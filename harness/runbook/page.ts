@@ -6,6 +6,7 @@
 
 import type { MarkdownIt, StateBlock, Token } from 'markdown-it'
 import { isMap } from 'yaml'
+import { findMin } from '../lib/extremes.ts'
 import { INPUT_LIMITS } from '../lib/input-limits.ts'
 import { loadOnUse } from '../lib/load-on-use.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -159,7 +160,7 @@ function readCode({ type, content, info }: Token, place: Place): PageBlock {
     return { ...place, type: 'code', line: place.line + 1, lines, info: info.trim() }
   }
   // A list that is indented for MkDocs leaves spaces, which would break a here-document.
-  const margin = Math.min(...lines.map((line) => line.search(/[^ ]/)).filter((at) => at !== -1))
+  const margin = findMin(lines.map((line) => line.search(/[^ ]/)).filter((at) => at !== -1))
   return { ...place, type: 'code', lines: lines.map((line) => line.slice(margin)), info: '' }
 }
 

@@ -106,7 +106,7 @@ function readDrafts({ source, runbook }: ImportContext) {
   const all = readParts(readMarkdown(source.path))
   const read = ({ parts }: MarkdownSection, callers: readonly string[]): readonly Draft[] => {
     const own = readPieces(parts, source.lines)
-    pieces.push(...own)
+    for (const piece of own) pieces.push(piece)
     return readSteps(own, runbook).flatMap((draft) => {
       const follow = source.steps?.[draft.title]?.follow
       if (follow === undefined) return draft

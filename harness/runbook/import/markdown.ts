@@ -54,13 +54,12 @@ const measureIndentation = (line = ''): number =>
 /** Turns each bold line at the start of a paragraph into a heading. */
 function splitBoldTitles(paragraph: MarkdownPart): readonly MarkdownPart[] {
   const { line, lines } = paragraph
-  if (lines[0] === undefined) return []
-  const [, , title] = BOLD_TITLE.exec(lines[0]) ?? []
-  if (title === undefined) return [paragraph]
-  return [
-    { type: 'heading', line, lines: [title], depth: 7 },
-    ...splitBoldTitles({ ...paragraph, line: line + 1, lines: lines.slice(1) }),
-  ]
+  const count = [...lines, ''].findIndex((text) => !BOLD_TITLE.test(text))
+  const headings = lines.slice(0, count).map((text, i): MarkdownPart => {
+    return { type: 'heading', line: line + i, lines: [text.replace(BOLD_TITLE, '$2')], depth: 7 }
+  })
+  const rest = { ...paragraph, line: line + count, lines: lines.slice(count) }
+  return count < lines.length ? [...headings, rest] : headings
 }
 
 /** Returns a part's text on one line, without emphasis, links or a final colon. */

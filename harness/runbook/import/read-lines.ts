@@ -1,6 +1,6 @@
 import { createLineFinder } from '../../lib/line-finder.ts'
 import type { UserProcedure } from '../../verdict/record/plan.ts'
-import { readBash } from '../bash.ts'
+import { listNodes, parse, readBash } from '../bash.ts'
 import { isEstimate, mentionsTime } from '../durations.ts'
 import { type MarkdownPart, splitSections, toPlainText } from './markdown.ts'
 import * as rules from './rules.ts'
@@ -237,14 +237,35 @@ function classifyBlock({ language = '', lines }: MarkdownPart): rules.LineContex
   return isRoot || rules.PROMPT.test(first ?? '') ? 'mixed' : place
 }
 
+/** Each attempt doubles the lines of an open statement, so only a syntax error needs this many. */
+const MAX_ATTEMPTS = 32
+
 /** Returns the lines of the statement that `first` begins, or only `first` if it is unterminated. */
-function readStatement(first: string, rest: Iterable<string>, prompt?: RegExp): readonly string[] {
+function readStatement(first: string, rest: Iterator<string>, prompt?: RegExp): readonly string[] {
   const lines = [first]
-  for (const next of rest) {
-    if (isComplete(lines) || prompt?.test(next)) break
-    lines.push(next)
+  let isAtEnd = false
+  let length = 1
+  for (let attempt = 0; attempt < MAX_ATTEMPTS && length <= lines.length; attempt++) {
+    if (isComplete(lines.slice(0, length))) return lines.slice(0, length)
+    while (!isAtEnd && lines.length < 2 * length) {
+      const { done, value } = rest.next()
+      isAtEnd = done || prompt?.test(value) === true
+      if (!isAtEnd) lines.push(value)
+    }
+    length = Math.max(length + 1, findLastLine(lines, length))
   }
-  return isComplete(lines) ? lines : [first]
+  return [first]
+}
+
+/** Returns the line, from 1, in which the last statement ends that begins up to line `line`. */
+function findLastLine(lines: readonly string[], line: number): number {
+  const text = replacePlaceholders(lines.join('\n'))
+  const findLine = createLineFinder(text)
+  const statement = parse(text).commands.findLast(({ pos }) => findLine(pos) <= line)
+  // A here-document ends after its command.
+  const end =
+    statement && listNodes(statement).reduce((last, { node }) => Math.max(last, node.end), 0)
+  return findLine((end || 1) - 1)
 }
 
 function isComplete(lines: readonly string[]): boolean {
