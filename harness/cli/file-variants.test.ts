@@ -14,7 +14,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { CHECKOUT } from '../../tests/support/checkout.ts'
 import { newFolder } from '../../tests/support/new-folder.ts'
-import { writeProject } from '../../tests/support/write-quarter.ts'
+import { type Settings, writeProject } from '../../tests/support/write-quarter.ts'
 import { askForKeys } from '../backup/keys.ts'
 import { readCompose } from '../drill/applications/compose.ts'
 import { resolveSystem } from '../drill/plan/system.ts'
@@ -23,12 +23,7 @@ import { INPUT_LIMITS } from '../lib/input-limits.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { readRequirements } from '../project/requirements.ts'
-import {
-  checkSigner,
-  getSignatureNamespace,
-  requireSigners,
-  signatureFile,
-} from '../verdict/record/signature.ts'
+import { checkSigner, requireSigners, signatureFile } from '../verdict/record/signature.ts'
 
 /**
  * Each kind of file, in each form in which people save it. A variant gives the result of the plain
@@ -70,7 +65,7 @@ type Kind = {
   /** Line 2 has a character that is not ASCII. */
   readonly text: string
   /** The entries of the project file that name the file. */
-  readonly project?: object
+  readonly project?: Settings
   /** Returns a result that depends on the file. It runs in the project's folder. */
   readonly read: () => Promise<string> | string
   readonly shows: string
@@ -92,7 +87,7 @@ function signEmptyText(): readonly [publicKey: string, signature: Buffer] {
   const key = join(mkdtempSync(join(tmpdir(), 'variants-')), 'key')
   stack.defer(() => rmSync(dirname(key), { recursive: true }))
   execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
-  const args = ['-q', '-Y', 'sign', '-f', key, '-n', getSignatureNamespace('operator')]
+  const args = ['-q', '-Y', 'sign', '-f', key, '-n', 'vault-drill-operator']
   return [readFileSync(`${key}.pub`, 'utf8'), execFileSync('ssh-keygen', args, { input: '' })]
 }
 
@@ -165,7 +160,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
     async read() {
       const sharesFd = openSync('keys.txt', 'r')
       onTestFinished(() => closeSync(sharesFd))
-      const seal = { type: 'shamir', threshold: 1, shares: 1 }
+      const seal = { type: 'shamir', threshold: 1, shares: 1, keyIds: [] }
       const { shares } = await askForKeys(seal, { sharesFd }, false, new AbortController().signal)
       return shares.map((share) => share.reveal()).join()
     },

@@ -55,8 +55,56 @@ test.each([
   expect(() => readHcl(text)).toThrow(problem)
 })
 
-test.each([`"${OPEN}env("A")}"`, `"a${OPEN}b"`, `"${OPEN}a}"`])('%s is one string', (value) => {
+test.each([`"${OPEN}env("A")}"`, `"${OPEN}a}"`])('%s is one string', (value) => {
   expect(readHcl(`a = ${value}`).settings).toEqual([{ name: 'a', labels: [], value, line: 1 }])
+})
+
+const withSetting = (text: string) => `ui = true\n${text}\n`
+const inJson = (text: string) => `{ "ui": true,\n${text}\n}`
+
+// Vault 2.0.1 and OpenBao 2.7.2 refuse each of these with a syntax error.
+test.each([
+  [withSetting('\uFEFFa = 1'), 'a byte order mark (U+FEFF)'],
+  [withSetting('a =\u00A01'), 'a non-breaking space (U+00A0)'],
+  [withSetting('a = 1\u200B'), 'an invisible character (U+200B)'],
+  [withSetting('a = “x”'), 'a typographic quote (U+201C)'],
+  [withSetting('a = "x”'), 'a typographic quote (U+201D)'],
+  [withSetting('a = –1'), 'a typographic dash (U+2013)'],
+  [withSetting('\f'), '(U+000C)'],
+  [withSetting("a = 'x'"), 'double quotes'],
+  ...['True', 'null', '+1', '1.2.3', '089'].map((value) => [
+    withSetting(`a = ${value}`),
+    'must be a number',
+  ]),
+  [withSetting('"a": 1'), '"=" is missing'],
+  [withSetting('a "b" = {}'), 'has no "="'],
+  [withSetting('a = [1 2]'), 'a comma'],
+  [withSetting('1a = 1'), 'expected a setting'],
+  [withSetting('a = "C:\\data"'), 'unknown escape'],
+  [withSetting(`a = "${OPEN}x"`), 'not closed'],
+  [withSetting('a = <<E\nx\nE }'), 'end marker'],
+  [inJson('// c\n"a": 1'), 'JSON has no comments'],
+  [inJson('a: 1'), 'expected a setting'],
+  [inJson('"a" = 1'), '":" is missing'],
+  [inJson('"a": "\\/"'), 'unknown escape'],
+  [inJson('"a": [null]'), 'null'],
+])('%j is refused, as by the servers', (text = '', problem = '') => {
+  expect(() => readHcl(text)).toThrow(new RegExp(`^line 2: .*${RegExp.escape(problem)}`))
+})
+
+// Both servers load each of these.
+test.each([
+  ...[
+    'a = 1 # “b”\u00A0\u2028 c d',
+    'a = "x\u00A0y"',
+    'a = [1,,2,]',
+    'a = [[1] [2]]',
+    'a = .5',
+  ].map(withSetting),
+  ...['a = 1\r', 'a = <<-E\n x\n E', 'a = <<E\nE', 'ü.b-c = 0x1F,', 'a b {}'].map(withSetting),
+  ...['"a": 1,', '"a": null', '"a": [1 2]'].map(inJson),
+])('%j is read', (text) => {
+  expect(readHcl(text).settings).toHaveLength(2)
 })
 
 test('a list of 200,000 blocks is read', () => {

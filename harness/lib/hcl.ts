@@ -44,9 +44,10 @@ type Syntax = {
 
 const HCL: Syntax = {
   space: /[ \t\r\n]+|(?:#|\/\/)[^\n]*|\/\*[\s\S]*?\*\//y,
-  name: /^["\p{L}_]/u,
+  name: /^("|[\p{L}_][^+]*$)/u,
   assignment: '=',
-  scalar: /^(<<.*|".*|true|false|-?(0[xX][\da-fA-F]+|(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?))$/s,
+  scalar:
+    /^(<<.*|".*|true|false|-?(?!0\d+[89]\d*$)(0[xX][\da-fA-F]+|(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?))$/s,
 }
 
 const JSON_FORM: Syntax = {
@@ -208,8 +209,10 @@ function readValues(tokens: Tokens, name: string, depth: number): Value[] {
   const list: Value[] = []
   while (!tokens.skip(']')) {
     if (tokens.skip(',')) continue
+    if (tokens.is('null')) throw new HclError(tokens.line, `the list of ${name} cannot have null`)
+    const needsComma = tokens.syntax === HCL && !tokens.is('[')
     for (const each of readValues(tokens, name, depth + 1)) list.push(each)
-    if (tokens.syntax === HCL && !tokens.is(/^[,\]]$/))
+    if (needsComma && !tokens.is(/^[,\]]$/))
       throw new HclError(tokens.line, `a comma or "]" is missing in the list of ${name}`)
   }
   if (list.some(({ settings }) => settings)) return list

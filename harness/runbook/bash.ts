@@ -11,7 +11,7 @@ export const forEachChild: typeof Unbash.forEachChild = (...args) => unbash().fo
 export function parse(text: string): ReturnType<typeof Unbash.parse> {
   const { nesting } = INPUT_LIMITS
   const script = unbash().parse(text)
-  // A chain of `elif` or of operators has no limit of its own, but its tree is deep too.
+  // A chain of operators has no nested statements, but its tree is deep too.
   const deep = listNodes(script).find(({ level, depth }) => level > nesting || depth > 16 * nesting)
   if (deep === undefined) return script
   const message = `the code is nested more than ${nesting} levels deep`

@@ -64,7 +64,7 @@ test.each([
 test.each([
   ['substitutions', `echo ${'$(echo '.repeat(5000)}${')'.repeat(5000)}`],
   ['subshells', `${'( '.repeat(100)}date${' )'.repeat(100)}`],
-  ['branches', `if true; then date; ${'elif true; then date; '.repeat(5000)}fi`],
+  ['sums', `echo $((1${' + 1'.repeat(5000)}))`],
   ['wrappers', `${'sudo '.repeat(5000)}date`],
 ])('nested %s are refused with their line', async (_, command) => {
   const { status, printed } = await dryRun(command)

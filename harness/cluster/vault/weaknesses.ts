@@ -50,7 +50,9 @@ const inConfig =
 
 /** Limits a rule to Kubernetes, and passes it the Helm values below `server`. */
 const inValues =
-  (find: (server: ReturnType<typeof parse>, nodes: number) => ReturnType<Find>): Find =>
+  (
+    find: (server: ReturnType<typeof readYamlValues>[number], nodes: number) => ReturnType<Find>,
+  ): Find =>
   ({ values, nodes = 3 }) =>
     values ? find(readYamlValues(values)[0]?.server ?? {}, nodes) : []
 
