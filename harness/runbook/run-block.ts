@@ -34,6 +34,7 @@ export async function runBlock(
   terminal: Terminal,
   procedure: Procedure,
   step: ProcedureStep,
+  trustsScripts?: boolean,
 ): Promise<BlockResult> {
   const tolerated = new Map<string, Substitution>()
   const expectedStatus = Number(/\bexit status (\d+)/i.exec(step.expected ?? '')?.[1])
@@ -62,7 +63,7 @@ export async function runBlock(
   try {
     const { failure, ...ran } = await terminal.run(
       step.blocks.join('\n'),
-      { tolerate, onNegated: (span) => negated.push(span), decisiveLines },
+      { tolerate, trustsScripts, onNegated: (span) => negated.push(span), decisiveLines },
       STEP_LIMIT_MS,
     )
     if (failure !== undefined) {

@@ -242,6 +242,17 @@ test.each([
   expect(await run(`sleep() { :; }\n${loop}\necho later`)).toMatchObject({ exitCode, output })
 })
 
+test.each([
+  ['#!/bin/bash\nfalse\ntrue', 0],
+  ['#!/bin/bash\nset -e\nfalse\ntrue', 1],
+  ['false\ntrue', 1],
+])('where scripts keep their own error handling, %j has status %i', async (block, status) => {
+  const terminal = await open()
+  await terminal.run('true', strict(), 20_000)
+  const { exitCode } = await terminal.run(block, { ...strict(), trustsScripts: true }, 20_000)
+  expect(exitCode).toBe(status)
+})
+
 test('a failure has its line and exit status', async () => {
   const { failure } = await run('true\n\nls /none | cat')
   expect(failure).toMatchObject({ line: 3, status: 2 })

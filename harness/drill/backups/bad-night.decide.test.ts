@@ -55,6 +55,11 @@ testDecision(judge, [
     new Unchecked('no server logged a snapshot request of the job'),
   ],
   [
+    'it deletes a backup, and ends before its request',
+    [{ refusals: 0, ending: 'success', after: [newer] }],
+    new Error('it destroyed 1 earlier backup, such as 1.snap, although it had no new one'),
+  ],
+  [
     'a retry gets a snapshot',
     [{ ending: 'success', after: [...before, { ...backup('3.snap'), savedAtMs: 10_000 }] }],
     new Unchecked('the job got a snapshot in spite of the refusal'),

@@ -29,19 +29,22 @@ export function checkBadNight({ begunMs, ending, refusals, before, after }: BadN
   const isNew = ({ backup, savedAtMs = 0 }: ReadFile) =>
     savedAtMs > begunMs - 1000 && !earlier.some((each) => each.backup === backup)
   if (written.some(isNew)) throw new Unchecked('the job got a snapshot in spite of the refusal')
-  if (refusals === 0) throw new Unchecked('no server logged a snapshot request of the job')
+  const unseen = new Unchecked('no server logged a snapshot request of the job')
+  // An encrypted file has no time, and may be a new backup.
+  if (refusals === 0 && written.some(({ backup }) => backup !== undefined)) throw unseen
 
   // Logs, locks and temporary files are no backups, and no restore takes them for one.
   const kinds = new Set(earlier.map(nameKind))
   const invalid = written.find((file) => file.backup === undefined && kinds.has(nameKind(file)))
   const lost = listLost(earlier, after)
   const problems = [
-    ending === 'success' && 'it ended without an error',
+    ending === 'success' && refusals > 0 && 'it ended without an error',
     lost[0] &&
       `it destroyed ${count(lost.length, 'earlier backup')}, such as ${lost[0].name}, although it had no new one`,
     invalid && `it stored ${invalid.name}, which is ${invalid.is}`,
   ].filter(Boolean)
   if (problems.length > 0) throw new Error(problems.join('; '))
+  if (refusals === 0) throw unseen
   const end =
     typeof ending === 'string'
       ? 'it ended with an error'

@@ -84,7 +84,12 @@ test.each([
 })
 
 test.each([
-  ['renames its older backups', rotates(30), 30, 1, 'met'],
+  ['renames its older backups', rotates(30), 30, 1, 'not-checked'],
+  ['renames more backups than it needs', rotates(30), 7, 1, 'met'],
+  ['renames a week of backups', rotates(7), 7, 1, 'met'],
+  ['renames too few backups', rotates(7), 30, 1, 'missed: the job keeps 7 backups'],
+  ['has one name, and a retention of hours', saves('latest.snap'), 0.5, 1 / 48, 'after 30 min'],
+  ['has the hour as its name, and that retention', saves('%H.snap'), 0.5, 1 / 48, 'met'],
   ['renames only one older backup', rotates(2), 30, 1, 'missed'],
   ['deletes all other backups', deletesOthers, 30, 1, 'keeps only its newest backup'],
   ['runs monthly, with the month as its name', saves('%Y-%m.snap'), 90, 30, 'met'],
@@ -96,6 +101,6 @@ test.each([
   expect(await judge(job, retentionDays, everyDays)).toContain(result)
 })
 
-test('a retention of one day has no later day', () => {
-  expect(planNights({ nowMs: SATURDAY, everyMs: hours(1), retentionMs: DAY_MS }).later).toEqual([])
+test('one backup is enough for a retention of one interval', () => {
+  expect(planNights({ nowMs: SATURDAY, everyMs: DAY_MS, retentionMs: DAY_MS }).later).toEqual([])
 })

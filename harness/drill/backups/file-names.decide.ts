@@ -1,5 +1,6 @@
 /** Whether a backup job whose file names have no complete date overwrites a backup too early. */
 
+import { count } from '../../lib/count.ts'
 import { formatMs, hours } from '../../lib/time.ts'
 import type { EventBody } from '../../verdict/record/record.ts'
 import type { ReadFile } from './read-backups.ts'
@@ -38,7 +39,11 @@ export function planNights({ nowMs, everyMs = 0, retentionMs }: Omit<Job, 'store
   const next = inDays(Math.max(1, Math.ceil(everyMs / DAY_MS)))
   const cycles = [inDays(7), inMonths(1, 31), inMonths(12, 366)]
   const later = [next, ...cycles.filter(({ atMs }) => atMs > next.atMs)]
-  return { firstMs, later: later.filter(({ afterMs }) => afterMs < retentionMs) }
+  const within = later.filter(({ afterMs }) => afterMs < retentionMs)
+  if (within.length > 0 || everyMs === 0 || everyMs >= retentionMs)
+    return { firstMs, later: within }
+  // A short retention still needs a second name. One that stays on another day and hour never changes.
+  return { firstMs, later: [{ afterMs: everyMs, atMs: firstMs + hours(25) }] }
 }
 
 /** Each night begins at 02:47, as with cron. Its seconds vary, so names are compared without them. */
@@ -63,8 +68,7 @@ const ABOUT = {
 } as const
 
 /**
- * Runs the job on later days, until it has used each name of its first night again. A job that has
- * renamed that backup meanwhile has lost nothing.
+ * Runs the job on later days, until it has used each name of its first night again.
  * @returns a check, or a doubt if the job may have ignored the moved calendar
  */
 export async function checkFileNames(job: Job): Promise<EventBody> {
@@ -83,10 +87,11 @@ export async function checkFileNames(job: Job): Promise<EventBody> {
     const names = (await runAt(atMs)).map(({ name }) => dropSeconds(name))
     const reused = unused.find(({ name }) => names.includes(dropSeconds(name)))
     unused = unused.filter(({ name }) => !names.includes(dropSeconds(name)))
+    if (unused.length > 0) continue
     const isRenamed = stored.some(
       (is) => first.some((was) => isSame(was, is)) && !first.some(({ name }) => name === is.name),
     )
-    if (unused.length > 0 || isRenamed) continue
+    if (isRenamed) return checkRotation(job, first, atMs)
     const { name, path } = reused ?? (first[0] as Backup)
     if (job.stored.some((each) => each.name === name) && mayNameToday(path, job)) {
       return doubtFileNames(
@@ -96,12 +101,37 @@ export async function checkFileNames(job: Job): Promise<EventBody> {
     return miss(`the job overwrites ${name} after ${formatMs(afterMs)}`, job)
   }
   // On a later day alone, a job that deletes by upload time would take each file for an old one.
-  if ([job.stored, stored].every((all) => new Set(all.map(({ backup }) => backup)).size === 1)) {
+  if ([job.stored, stored].every((all) => countBackups(all) === 1)) {
     return miss('the job keeps only its newest backup', job)
   }
   const saw = `the job overwrites no backup within ${formatMs(job.retentionMs)}`
   return { ...ABOUT, outcome: 'met', saw }
 }
+
+/** Each run takes seconds, so a longer rotation is not followed to its end. */
+const MAX_ROTATIONS = 10
+
+/** A job that renames its older backups keeps a number of them. Runs it until it drops `first`. */
+async function checkRotation(
+  job: Job,
+  first: readonly Backup[],
+  lastMs: number,
+): Promise<EventBody> {
+  for (let day = 1; day <= MAX_ROTATIONS; day++) {
+    const stored = await job.runAt(lastMs + day * DAY_MS)
+    if (stored.some((is) => first.some((was) => isSame(was, is)))) continue
+    const kept = countBackups(stored)
+    const reachMs = kept * (job.everyMs ?? DAY_MS)
+    const saw = `the job keeps ${count(kept, 'backup')}, which last ${formatMs(reachMs)}`
+    return reachMs < job.retentionMs ? miss(saw, job) : { ...ABOUT, outcome: 'met', saw }
+  }
+  const saw = `the job renames its older backups, and keeps more than ${MAX_ROTATIONS} of them`
+  const isEnough = MAX_ROTATIONS * (job.everyMs ?? DAY_MS) >= job.retentionMs
+  return { ...ABOUT, outcome: isEnough ? 'met' : 'not-checked', saw }
+}
+
+const countBackups = (files: readonly Backup[]): number =>
+  new Set(files.map(({ backup }) => backup)).size
 
 const miss = (what: string, { retentionMs }: Job): EventBody => ({
   ...ABOUT,

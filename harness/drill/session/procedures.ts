@@ -114,7 +114,9 @@ export class Procedures {
     }
     const operator = await this.#context.operator.open()
     await this.#backups.checkBadNight(procedure, (limit) => {
-      const options = { runbook, site: plan.site, values, stop: AbortSignal.any([limit, signal]) }
+      const stop = AbortSignal.any([limit, signal])
+      // The strict shell would supply the error that the job lacks.
+      const options = { runbook, site: plan.site, values, stop, trustsScripts: true }
       return obstacles.during('procedure', () => operator.run(procedure, options))
     })
   }

@@ -83,7 +83,7 @@ const hasProcedureFailed = (events: readonly Event[]): boolean =>
 
 /** Says why a check was missed, or why it was not checked. */
 export function explainCheck(check: CheckResult): Explained {
-  const { kind, procedure, title, expected = 'yes', outcome, saw, hint } = check
+  const { kind, procedure, title, expected = 'yes', outcome, saw } = check
   if (kind === 'side-effects') {
     if (outcome !== 'missed') return { because: saw }
     return { because: `the procedure ${procedure} had side effects`, explanation: [`it ${saw}`] }
@@ -96,8 +96,7 @@ export function explainCheck(check: CheckResult): Explained {
     const because = `the procedure ${procedure} did not do its job`
     return { because, explanation: [`expected that ${title}, but ${saw}`] }
   }
-  const because = `${title}: ${expected === 'yes' ? saw : `expected ${expected}, found ${saw}`}`
-  return { because, ...(hint && { explanation: [hint] }) }
+  return { because: `${title}: ${expected === 'yes' ? saw : `expected ${expected}, found ${saw}`}` }
 }
 
 /** Returns a caveat for each postcondition and each fact that was not checked, and for what a fault has left. */
