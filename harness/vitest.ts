@@ -15,6 +15,7 @@ import { say } from './lib/say.ts'
 import { minutes } from './lib/time.ts'
 import { describePass } from './report/passes.ts'
 import { readRun } from './report/read-run.ts'
+import { listHeadlinePhrases } from './verdict/caveats.ts'
 import { isPass, type ScenarioEntry } from './verdict/record/run-file.ts'
 import type { Verdict } from './verdict/record/verdict.ts'
 
@@ -75,6 +76,8 @@ export const test = base.extend<Fixtures>({
       runs.push(run)
       const { exitCode, bothNumbers, ...ended } = await run.ended
       await annotate(`${ended.result.toUpperCase()}: ${ended.report}`)
+      for (const phrase of listHeadlinePhrases(ended.verdict.caveats))
+        await annotate(phrase, 'caveat')
       if (bothNumbers !== undefined) await annotate(bothNumbers, 'warning')
       if (exitCode !== 0 || !isPass(ended.result)) throw new ScenarioNotPassed(ended)
       return ended

@@ -117,7 +117,8 @@ function findStoppedSeries({ limitMs }: Objective, points: Points) {
     const last = earlier.slice(0, SCHEDULED_GAPS)
     const isScheduled =
       last.length === SCHEDULED_GAPS && findMax(last) <= Math.min(limitMs, 1.1 * findMin(last))
-    const [from = 0, to = 0] = [own.at(-1 - SCHEDULED_GAPS)?.time, own.at(-1)?.time]
+    const times = own.slice(-1 - SCHEDULED_GAPS).map(({ time }) => time)
+    const [from, to] = [findMin(times), findMax(times)]
     const ranBeside = all.some(
       (each) => !own.includes(each) && from <= each.time && each.time <= to,
     )

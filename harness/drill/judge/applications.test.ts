@@ -390,7 +390,7 @@ test.each<[string, Case, Outcome]>([
     { down: [33_000, 35_000], events: [step(33_000, 35_000)] },
     'met',
   ],
-  ['is served only before the fault', { served: [9000] }, 'inconclusive'],
+  ['is served only before the fault', { served: [9000] }, 'check-proves-nothing'],
   [
     'is served only before a restore',
     { served: [11_500], events: restoreOf(2) },
@@ -399,7 +399,7 @@ test.each<[string, Case, Outcome]>([
   [
     'is served only before its redeployment',
     { served: [13_000], events: [redeployed(14_000)] },
-    'inconclusive',
+    'check-proves-nothing',
   ],
   [
     'is served before another is redeployed',

@@ -37,7 +37,7 @@ test.each([
   const verdict = judge(facts)
   expect(verdict).toMatchObject({ result: 'failed', because: expect.stringContaining(because) })
   const entry = parse(/such as "(.*)"/.exec(verdict.explanation?.join('\n') ?? '')?.[1] ?? '')
-  const { accept } = ProjectFile.parse({ backups: { accept: entry } }).backups
+  const { accept } = ProjectFile.shape.backups.parse({ accept: entry })
   expect(judge(facts, accept as never).result).toBe('passed')
 })
 

@@ -12,7 +12,7 @@ import {
 } from '../../../tests/records/small-run.ts'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import { failover, noOutage, rto } from '../../project/objective-factories.ts'
-import { listHeadlinePhrases } from '../../verdict/caveats.ts'
+import { findCaveats, listHeadlinePhrases } from '../../verdict/caveats.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { Event, Operation } from '../../verdict/record/record.ts'
 import { judgeDrill } from './judge.ts'
@@ -35,7 +35,7 @@ function judge(
       history: [...history, ...more],
     }),
   )
-  return { ...objectives[0], all: objectives, phrases: listHeadlinePhrases(caveats) }
+  return { ...objectives[0], all: objectives, caveats, phrases: listHeadlinePhrases(caveats) }
 }
 
 /** A probe runs every 250 ms until 50 s, and fails in these intervals. */
@@ -203,10 +203,20 @@ describe('with a probe', () => {
   })
 
   test.each([
-    [11_000, ['the probe passed before the repair']],
-    [13_000, []],
-  ])('the caveat of a probe that passes at %i ms', (at, phrases) => {
-    expect(judge(rto('1h'), [...SEEN, REPAIR, ...probe([10_000, at])]).phrases).toEqual(phrases)
+    [11_000, 'an RTO', rto('1h'), { isDoubted: true, phrases: [] }],
+    [
+      11_000,
+      'a failover',
+      failover('1h'),
+      { isDoubted: false, phrases: ['the probe passed before the repair'] },
+    ],
+    [13_000, 'an RTO', rto('1h'), { isDoubted: false, phrases: [] }],
+  ])('a probe that passes at %i ms, under %s', (at, _, objective, wanted) => {
+    const { caveats, phrases } = judge(objective, [...SEEN, REPAIR, ...probe([10_000, at])])
+    const isDoubted = findCaveats(caveats, 'doubt').some(({ text }) =>
+      /before the repair/.test(text),
+    )
+    expect({ isDoubted, phrases }).toEqual(wanted)
   })
 })
 

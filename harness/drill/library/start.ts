@@ -13,7 +13,7 @@ import { resolveAmounts } from '../../sandbox/synthetic/count.ts'
 import { startAnyCluster, TARGETS } from '../../sandbox/targets.ts'
 import type { ClusterOptions } from '../../spec/cluster-options.ts'
 import type { Product } from '../../spec/product.ts'
-import { describeCaveat, describeReplacements } from '../../verdict/caveats.ts'
+import { describeCaveat, describeReplacements, isSetup } from '../../verdict/caveats.ts'
 import { listInputCaveats } from '../judge/user-inputs.ts'
 import { planReplacements } from '../plan/replacements.ts'
 import { planCluster } from '../plan/resolve-plan.ts'
@@ -70,7 +70,9 @@ type Prepared = Awaited<ReturnType<typeof prepareSandbox>>
 export async function prepareSandbox(options: StartOptions, tell: (line: string) => void) {
   const { offline = false, signal } = options
   const { cluster, system } = await readOptions(options)
-  for (const caveat of listInputCaveats({ cluster })) tell(`Caveat: ${describeCaveat(caveat)}`)
+  for (const caveat of listInputCaveats({ cluster })) {
+    tell(`${isSetup(caveat) ? 'Setup' : 'Caveat'}: ${describeCaveat(caveat)}`)
+  }
   const engine = await connectEngine()
   checkCapacity(cluster, measureFreeResources(engine))
   await sweep(engine.docker) // a test runner may have been killed
