@@ -13,12 +13,13 @@
 - **Snapshots in S3**: encrypted with SSE-KMS. Do not add GPG, because no restore in this runbook decrypts it.
 81s/daily snapshots/a snapshot every 20 minutes/
 
-# 3.1: RB-10, RB-09, RB-11, RB-24, RB-22, RB-26
+# 3.1: RB-10, RB-09, RB-11, RB-24, RB-22, RB-26, RB-34
 87s/Daily //
 89s/Daily.*/Every 20 minutes, so that the RPO holds even if the newest snapshot is damaged/
 102s/^/export /
 103a\
-export VAULT_TOKEN
+export VAULT_TOKEN\
+vault token renew > /dev/null
 114s/$/; rm -f "${BACKUP_DIR}\/${SNAPSHOT_FILE}"/
 120s/$/; rm -f "${BACKUP_DIR}\/${SNAPSHOT_FILE}"/
 127s/--server-side-encryption/--sse/

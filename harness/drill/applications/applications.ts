@@ -16,6 +16,7 @@ import {
   computeInstanceHoldMs,
   type HealthCheck,
   type InstanceName,
+  STABLE_MS,
 } from '../../verdict/record/applications.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { Redactor } from '../secrets/redactor.ts'
@@ -125,10 +126,11 @@ export class Applications implements Deployments {
    */
   async waitForRecovery(signal: AbortSignal, servedSince = 0): Promise<void> {
     const restoredAt = this.#setup.events.all.findLast(({ type }) => type === 'restore')?.at ?? 0
+    // After the same outage, the clients may be served a moment later than the applications.
+    const outageAt = servedSince > this.#outageAt + STABLE_MS ? servedSince : this.#outageAt
     const holdMs = computeInstanceHoldMs(this.#setup.holdMs)
     const works = (each: RunningInstance, since: number) =>
-      each.wasHealthy(since, holdMs) &&
-      each.isServed(Math.max(this.#outageAt || servedSince, restoredAt))
+      each.wasHealthy(since, holdMs) && each.isServed(Math.max(outageAt, restoredAt))
     // Only a failed check that began after the limit proves a miss, and each check may hang.
     const lastCheckMs = 2 * CHECK_TIMEOUT_MS
     await this.#waitForAll(works, this.#setup.limitMs + holdMs + lastCheckMs, signal)

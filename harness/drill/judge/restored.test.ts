@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { judgeChecks, listCheckCaveats } from '../../verdict/judge/checks.ts'
+import { migrate } from '../../verdict/record/migrate.ts'
 import { checkRestored, type TouchedItem } from './restored.ts'
 
 const none = undefined
@@ -49,6 +50,17 @@ test.each([
   [[], 'oops: ["removes policies shop"]'],
 ])('after the procedures %j, the advice is %s', (procedures, entry) => {
   expect(judge([item(1, none, none)], {}, procedures).explanation?.join()).toContain(entry)
+})
+
+test.each([
+  [{ items: ['the policy a'] }, { type: 'check', outcome: 'missed' }],
+  [{ items: ['the policy a'], isDifferent: true }, { type: 'doubt' }],
+  [
+    { items: ['the auth method a/'], isDifferent: true },
+    { type: 'check', outcome: 'not-checked' },
+  ],
+])('the event %j of an earlier format becomes %j', (fields, wanted) => {
+  expect(migrate('events.jsonl', { type: 'not-restored', at: 1, ...fields })).toMatchObject(wanted)
 })
 
 test('a missing mount stands for its content', () => {

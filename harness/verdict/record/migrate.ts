@@ -50,8 +50,17 @@ const NotRestored = z.strictObject({
   isDifferent: z.literal(true).optional(),
 })
 
-/** An item was also different if it had only a new ID or another layout, so that is only a doubt. */
+/**
+ * A policy was also different if it had only another layout, so a difference is only a doubt. A new
+ * mount always was, by its accessor, so that says nothing about its settings.
+ */
 function toRestoredCheck({ at, items, isDifferent }: z.infer<typeof NotRestored>) {
+  const isMount = (item: string) => /^the (secrets engine|auth method|audit device) /.test(item)
+  if (isDifferent && items.every(isMount)) {
+    const title = `the configuration of ${items.join(', ')} after the repair`
+    const saw = "the record's format is too old to show it"
+    return { type: 'check', at, kind: 'fact', title, outcome: 'not-checked', saw }
+  }
   if (isDifferent) {
     const text = `these items may have come back with other settings: ${items.join(', ')}`
     return { type: 'doubt', at, kind: 'not-tested', text }

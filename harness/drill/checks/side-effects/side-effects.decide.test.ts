@@ -372,6 +372,7 @@ test.each([
     'missed: the setting auth/approle/role/a is not as',
   ],
   ['can be read only at the end of the run', [withPolicy, empty, denied, empty], MISSING],
+  ['cannot be read before the repair', [withPolicy, denied, empty], MISSING],
   ['can never be read', [withPolicy, empty, denied, denied], 'it is unknown whether'],
   [
     'is a secret, and is back with another value',

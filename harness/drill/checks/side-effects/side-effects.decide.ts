@@ -28,6 +28,8 @@ type Window = { readonly from: number; readonly procedures: Set<string> }
 type Touched = {
   readonly incident: string
   readonly changes: readonly Change[]
+  /** The parts that could not be read after the fault. What they lack in the end counts as removed. */
+  readonly unread: readonly Part[]
   readonly before: TimedReading
   readonly afterFault: Reading
   /** The procedures since the fault. */
@@ -110,8 +112,8 @@ export class SideEffects {
     }
     this.#damages = [...this.#damages, { changes, requests: [...requests], unread }]
     const own = changes.filter((change) => this.#isByFunction(change, requests))
-    if (before === undefined || own.length === 0) return
-    const touched = { incident, changes: own, before, afterFault: after }
+    if (before === undefined || own.length + unread.length === 0) return
+    const touched = { incident, changes: own, unread, before, afterFault: after }
     this.#touched = [...this.#touched, { ...touched, procedures: new Set() }]
   }
 
@@ -132,13 +134,23 @@ export class SideEffects {
   }
 
   #recordRestored(inventory: Reading): void {
-    const { readable = [], unreadable = [] } = Object.groupBy(this.#touched, ({ changes }) =>
-      changes.every(({ part }) => hasPart(inventory, part)) ? 'readable' : 'unreadable',
+    const { readable = [], unreadable = [] } = Object.groupBy(
+      this.#touched,
+      ({ changes, unread }) =>
+        [...changes.map(({ part }) => part), ...unread].every((part) => hasPart(inventory, part))
+          ? 'readable'
+          : 'unreadable',
     )
     this.#touched = unreadable
-    for (const { incident, changes, before, afterFault, procedures } of readable) {
+    for (const { incident, changes, unread, before, afterFault, procedures } of readable) {
+      const removed = unread
+        .flatMap((part) =>
+          findChanges(part, [selectPart(before, part) ?? {}], selectPart(inventory, part) ?? {}),
+        )
+        .filter((change) => change.verb === 'removes' && this.#isByFunction(change, []))
+      if (changes.length + removed.length === 0) continue
       const snapshots = this.#findSnapshotReadings(before.at, () => true)
-      const items = changes.map((change) => ({
+      const items = [...changes, ...removed].map((change) => ({
         ...change,
         before: selectSettings(before, change),
         afterFault: selectSettings(afterFault, change),
