@@ -7,8 +7,8 @@ import { readSnapshot } from '../cluster/snapshot/snapshot.ts'
 import { Secret } from '../lib/secret.ts'
 import { listHeadlinePhrases } from '../verdict/caveats.ts'
 import { judgeContents, listContentCaveats } from './judge/contents.ts'
-import { ask, list } from './probes.ts'
 import { readContents } from './read-contents.ts'
+import { ask, list } from './requests.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'read-contents-'))
 afterAll(() => rmSync(folder, { recursive: true }))

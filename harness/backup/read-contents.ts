@@ -8,9 +8,10 @@ import {
 } from '../cluster/vault/mounts.ts'
 import { seconds } from '../lib/time.ts'
 import { appendUpgradeHint } from '../sandbox/images/check-upgrade.ts'
-import { ask, formatVaultErrors, list, probe } from './probes.ts'
+import { probe } from './probes.ts'
 import { type Kv, readSecrets } from './read-secrets.ts'
 import type { Contents, MountProbe, VaultMount } from './record/contents.ts'
+import { ask, formatVaultErrors, list } from './requests.ts'
 
 /** A failure that may be specific to the test server, and so is reported as "not checked". */
 export type Excuse = 'missing-plugin' | 'refused-policy'

@@ -1,6 +1,6 @@
 import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
-import { ask, formatVaultErrors, list } from './probes.ts'
 import type { SecretCounts, VaultMount } from './record/contents.ts'
+import { ask, formatVaultErrors, list } from './requests.ts'
 
 /** A KV mount. `url` includes the namespace. `stored` is its number of secrets in the snapshot. */
 export type Kv = { readonly url: string; readonly hasVersions: boolean; readonly stored: number }

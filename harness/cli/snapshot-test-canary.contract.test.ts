@@ -10,7 +10,7 @@ import {
   writeCanaryProcedure,
 } from '../../tests/support/canary.ts'
 import { startOneServer } from '../../tests/support/one-server.ts'
-import { ask } from '../backup/probes.ts'
+import { ask } from '../backup/requests.ts'
 
 const cwd = mkdtempSync(join(tmpdir(), 'canary-'))
 afterAll(() => rmSync(cwd, { recursive: true }))

@@ -6,7 +6,7 @@ import { saveWithBallast } from '../../tests/support/ballast.ts'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { CHECKOUT } from '../../tests/support/checkout.ts'
 import { type OneServer, startOneServer } from '../../tests/support/one-server.ts'
-import { ask } from '../backup/probes.ts'
+import { ask } from '../backup/requests.ts'
 import type { Secret } from '../lib/secret.ts'
 
 type Backup = { readonly path: string; readonly share: Secret; readonly token?: string | undefined }
