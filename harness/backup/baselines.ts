@@ -89,7 +89,12 @@ export async function findBaselines(search: Search): Promise<Expectations> {
   const current = earlier.slice(Math.max(0, earlier.findLastIndex(isAccepted)))
   // A test without a token sees fewer mounts, so also keep baselines that listed all mounts.
   const complete = current.filter(({ baseline }) => baseline.hasAllMounts)
-  return { baselines: [...new Set([current, complete].flatMap(pickLastAndPeaks))], ...about }
+  // A key that was damaged in the last test must still have the versions of the test before.
+  const intact = current.filter(({ baseline }) => baseline.isIntact)
+  return {
+    baselines: [...new Set([current, complete, intact].flatMap(pickLastAndPeaks))],
+    ...about,
+  }
 }
 
 function pickLastAndPeaks(tests: readonly EarlierTest[]): readonly Baseline[] {

@@ -62,7 +62,8 @@ describe('without keys, a snapshot', () => {
       'not-tested',
     ],
     ["older than the project's RPO fails", hours(2), rpo, '', 'old-snapshot'],
-    ['that is named may be old', 200 * DAY, rpo, 'a.snap', 'not-tested'],
+    ['that is named has the same limit', 200 * DAY, rpo, 'a.snap', 'old-snapshot'],
+    ['may be as old as --max-age', 2 * DAY, () => ['--max-age', '3d'], 'a.snap', 'not-tested'],
     ['that is named has --max-age', 2 * DAY, () => ['--max-age', '1d'], 'a.snap', 'old-snapshot'],
     ['from the future fails', -DAY, () => [], 'a.snap', 'future-snapshot'],
   ])('%s', async (_, ageMs, args, file, reason) => {

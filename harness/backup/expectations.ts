@@ -41,6 +41,17 @@ export function describeBackups({ backups, file = '' }: Project, read?: Place): 
   ]
 }
 
+const testsOnlyUnsealing = (project: Project): boolean =>
+  isUserProject(project) && project.backups.test === 'unsealing'
+
+/** The same for a snapshot test. A test of the unsealing is no evidence for a test of the contents. */
+export const describeSnapshotTest = (project: Project, read?: Place): Setup =>
+  describeBackups(project, read).map(({ part, value }) =>
+    part === 'expected data' && testsOnlyUnsealing(project)
+      ? { part, value: `${value} (only the unsealing is tested)` }
+      : { part, value },
+  )
+
 /** Returns the cluster of the project's drills, unless the project keeps its backups elsewhere. */
 export function findDrilledCluster(project: Project, place: string): ClusterFacts | undefined {
   const isInside = `${normalizeLocation(place)}/`.startsWith(
@@ -71,7 +82,7 @@ type Options = Place & {
  */
 export async function resolveExpectations(backup: ChosenBackup, options: Options) {
   const { snapshot, choice, source } = backup
-  const setup = describeBackups(options.project, options)
+  const setup = describeSnapshotTest(options.project, options)
   const location = source.bytes === undefined ? PIPE : identifyLocation(options)
   if (snapshot.problem !== undefined) return { objectives: [], setup, facts: { location } }
   const { project, maxAge: maxAgeMs } = options
@@ -86,7 +97,11 @@ export async function resolveExpectations(backup: ChosenBackup, options: Options
     backupKeys,
     drilled: isRandom ? undefined : findDrilledCluster(project, options.place),
     setup,
-    facts: { location, expected: { ...stated, ...earlier } },
+    facts: {
+      location,
+      expected: { ...stated, ...earlier },
+      isUnsealingOnly: testsOnlyUnsealing(project) || undefined,
+    },
   }
 }
 
@@ -148,7 +163,7 @@ const identifyLocation = ({ place, endpoint }: Place): string =>
 
 function resolveAgeLimit(choice: Choice, project: Project, maxAgeMs: number | undefined) {
   if (maxAgeMs !== undefined) return { maxAgeMs, source: '--max-age' }
-  if (choice.kind !== 'newest') return { source: 'snapshot test' }
+  if (choice.kind === 'random') return { source: 'snapshot test' }
   const { limit, source } = resolveBackupRpo(project)
   return { maxAgeMs: limit, source }
 }

@@ -11,9 +11,11 @@ import { isSystemFolder } from '../spec/site-names.ts'
 import { type Isolation, type ServerProcess, UPLOAD_PORT } from './isolation/isolation.ts'
 import type { SealConnection } from './seal/stanza.ts'
 import {
+  isFailedSetup,
   type Loading,
   parseAuditCollectors,
   parseReadOnlyFolder,
+  parseSealRefusal,
   parseSetupFailures,
   trackLoading,
 } from './server-log.ts'
@@ -150,9 +152,6 @@ export class ReadOnlyFolder extends Error {
   }
 }
 
-/** A server that has logged this error stays sealed. */
-const SEAL_REFUSES = /(?:failed to get stored keys|fetching stored unseal keys failed): (.+)/
-
 type Seen = { loading: Loading }
 
 /** Keeps `seen` up to date, and aborts `ended` when the server exits or cannot recover. */
@@ -177,9 +176,12 @@ async function watch(
   noticeEnd().catch(() => {}) // it was removed
   let attempts = 0
   for await (const line of server.followLog()) {
+    const refusal = parseSealRefusal(line)
+    if (refusal) return ended.abort(new Error(`the seal cannot decrypt the root key: ${refusal}`))
     seen.loading = trackLoading(seen.loading, line)
     const { phase, error = '' } = seen.loading
-    if (phase === 'sealed') {
+    // Only a Shamir seal has to be unsealed again after a restore.
+    if (phase === 'sealed' || (phase === 'locked' && autoUnseal)) {
       return fail('the server has sealed itself', markForeign(error) || 'it has logged no error')
     }
     if (line.includes('no space left on device')) {
@@ -187,17 +189,14 @@ async function watch(
     }
     const folder = parseReadOnlyFolder(line)
     if (folder !== undefined) return ended.abort(new ReadOnlyFolder(folder))
-    if (line.includes('post-unseal setup failed') && ++attempts === 3) {
+    if (isFailedSetup(line) && ++attempts === 3) {
       const failures = parseSetupFailures(await server.logs())
       return fail('the server cannot become leader', failures.join('; '))
     }
-    const [, refusal] = SEAL_REFUSES.exec(line) ?? []
-    if (refusal)
-      return ended.abort(new Error(`the seal cannot decrypt the root key: ${markForeign(refusal)}`))
   }
 }
 
-/** Returns the server's configuration, with generate-root enabled for both Vault and OpenBao. */
+/** Returns the server's configuration, with `sys/raw` and generate-root enabled for both Vault and OpenBao. */
 const configuration = (
   address: string,
   limits: Limits,
@@ -212,6 +211,8 @@ const configuration = (
       { address: `${address}:8200`, disable_unauthed_generate_root_endpoints: false },
       { address: `${address}:${UPLOAD_PORT}`, ...toListenerSettings(limits) },
     ].map((settings) => ({ tcp: { ...settings, tls_disable: true } })),
+    raw_storage_endpoint: true,
+    disable_printable_check: true, // the user's servers may have stored any name
     enable_unauthenticated_access: ['generate-root'],
     ...(autoUnseal && { seal: { [autoUnseal.type]: autoUnseal.settings } }),
   })

@@ -31,7 +31,7 @@ export const SNAPSHOT_TEST: RunKind<SnapshotPlan> = {
     title: 'Snapshot tests',
     items: [
       'One server was started, not a cluster. It could reach the service of its seal, where there is one, and nothing else.',
-      'Only what the report of a test shows as met was checked. Its result names what was not read or not checked. A test is evidence that secrets can be read only if it has read all of them, or a random sample of all.',
+      'Only what the report of a test shows as met was checked. Its result names what was not read or not checked. A test is evidence that secrets can be read only if it has read all of them, or a random sample of all. Only a test with a root token reads every stored entry.',
       'Values were not compared with production. No engine created credentials in another system, and nobody logged in.',
     ],
   },

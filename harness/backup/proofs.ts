@@ -1,6 +1,11 @@
 import type { Project } from '../project/project.ts'
 import type { Proof } from '../report/run-kind.ts'
-import { buildLocationObjectives, describeBackups, resolveBackupRpo } from './expectations.ts'
+import {
+  buildLocationObjectives,
+  describeBackups,
+  describeSnapshotTest,
+  resolveBackupRpo,
+} from './expectations.ts'
 
 /** Lists the snapshot test and the RPO measurement of a project's backups. */
 export const listBackupProofs = (project: Project): readonly Proof[] => [
@@ -10,7 +15,7 @@ export const listBackupProofs = (project: Project): readonly Proof[] => [
       { id: 'recovery', kind: 'restore' },
       { id: 'snapshot-age', kind: 'snapshot-age', maxAgeMs: resolveBackupRpo(project).limit },
     ],
-    setup: describeBackups(project),
+    setup: describeSnapshotTest(project),
     product: project.server.product,
   },
   {

@@ -1,14 +1,23 @@
+import { generateKeyPairSync } from 'node:crypto'
 import { createReadStream, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { BACKUP } from '../../tests/records/small-run.ts'
 import { type OneServer, startOneServer } from '../../tests/support/one-server.ts'
 import { readSnapshot } from '../cluster/snapshot/snapshot.ts'
 import { Secret } from '../lib/secret.ts'
 import { listHeadlinePhrases } from '../verdict/caveats.ts'
-import { judgeContents, listContentCaveats } from './judge/contents.ts'
+import { FORMAT } from '../verdict/record/format.ts'
+import { judgeContents } from './judge/contents.ts'
+import { listContentCaveats } from './judge/gaps.ts'
 import { readContents } from './read-contents.ts'
 import { ask, list } from './requests.ts'
+
+const PUBLIC_KEY = generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({
+  type: 'spki',
+  format: 'pem',
+})
 
 const folder = mkdtempSync(join(tmpdir(), 'read-contents-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -33,6 +42,11 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
     await post('transit/keys/a', { type: 'ed25519' })
     await post('transit/keys/b', { derived: true, convergent_encryption: true })
     await post('signing/keys/a', { type: 'ecdsa-p256' })
+    await post('signing/keys/b', { type: 'hmac', key_size: 32 })
+    await post('signing/keys/c', { type: 'ed25519', derived: true })
+    await post('signing/keys/d', { type: 'rsa-2048' })
+    await post('signing/keys/e/import', { type: 'ecdsa-p256', public_key: PUBLIC_KEY })
+    await ask(server.api, 'signing/wrapping_key')
     await post('totp/keys/a', { generate: true, issuer: 'a', account_name: 'b' })
     for (const path of ['pki', 'narrow']) {
       const generateCa = 'root/generate/internal'
@@ -51,11 +65,14 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
     const path = join(folder, 'saved.snap')
     await server.save(path)
     const snapshot = await readSnapshot(createReadStream(path))
-    const options = { hasToken: token !== undefined, budgetMs }
+    const options = { path, hasToken: token !== undefined, budgetMs }
     const contents = await readContents(server.api.withToken(token), snapshot, options)
     const rows = Object.fromEntries(judgeContents(contents).map((row) => [row.id, row]))
     const mount = (name: string) => contents.mounts.find((each) => each.path === name)
-    return { contents, rows, mount, gaps: listHeadlinePhrases(listContentCaveats([contents])) }
+    const events = [{ type: 'contents', at: 0, ...contents } as const]
+    const caveats = listContentCaveats({ plan: { format: FORMAT, backup: BACKUP }, events })
+    const outcomes = (name: string) => mount(name)?.probe?.items?.map(({ outcome }) => outcome)
+    return { contents, rows, mount, outcomes, gaps: listHeadlinePhrases(caveats) }
   }
 
   async function tokenWith(policy: string): Promise<Secret> {
@@ -67,31 +84,29 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
   }
 
   test('are counted by value, and each mount is used if its settings allow it', async () => {
-    const { contents, rows, mount, gaps } = await read(server.rootToken)
+    const { rows, mount, outcomes, gaps } = await read(server.rootToken)
     const counts = { stored: 40, listed: 40, returned: 38, deleted: 1, destroyed: 1 }
     expect(mount('secret/')?.secrets).toMatchObject(counts)
     expect(mount('old/')?.secrets).toMatchObject({ stored: 2, listed: 2, returned: 2 })
-    const probes = contents.mounts.flatMap(({ path, probe }) =>
-      probe ? [[path, probe.outcome]] : [],
-    )
-    expect(Object.fromEntries(probes)).toEqual({
-      'transit/': 'used',
-      'pki/': 'used',
-      'totp/': 'used',
-      'auth/approle/': 'used',
-      'signing/': 'unchecked',
-      'narrow/': 'unchecked',
-      'no-ca/': 'unchecked',
-    })
-    expect(gaps).toEqual(['3 mounts not checked', '4 of 8 keys and roles not checked'])
+    expect(['transit/', 'signing/', 'totp/', 'pki/', 'narrow/', 'no-ca/'].map(outcomes)).toEqual([
+      ['used', 'used'],
+      ['used', 'used', 'used', 'used', 'idle'],
+      ['used'],
+      ['used', 'used'],
+      ['idle', 'used'],
+      ['refused'],
+    ])
+    expect(mount('auth/approle/')?.probe?.text).toBe('read 1 of 1 role')
+    expect(gaps).toEqual(['1 mount not fully checked'])
+    expect(rows['entries-read']?.result).toBe('met')
     expect(rows['secrets-read']?.result).toBe('met')
     expect(rows['policies-parsed']?.result).toBe('met')
   })
 
   test.each([
-    ['nothing', 'path "none" { capabilities = ["read"] }', '40 of 40 secrets not read'],
+    ['nothing', 'path "none" { capabilities = ["read"] }', undefined],
     ['one mount', 'path "old/*" { capabilities = ["read", "list"] }', '40 of 42 secrets not read'],
-    ['names', 'path "secret/*" { capabilities = ["list"] }', '40 of 40 secrets not read'],
+    ['names', 'path "secret/*" { capabilities = ["list"] }', undefined],
   ])('are not shown by a token that may read %s', async (_, policy, gap) => {
     const { rows, gaps } = await read(await tokenWith(policy))
     expect(gaps[0]).toBe(gap)
@@ -99,15 +114,17 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
   })
 
   test('are not shown without a token', async () => {
-    const { rows, gaps } = await read(undefined)
-    expect(gaps).toEqual(['40 of 40 secrets not read, because the test had no token'])
+    const { rows } = await read(undefined)
     expect(rows['secrets-read']?.result).toBe('inconclusive')
   })
 
-  test('are a sample when the time is up', async () => {
-    const { contents, gaps } = await read(server.rootToken, 0)
-    expect(contents.isSample).toBe(true)
+  test('are a sample when the time is up, but never with a root token', async () => {
+    const token = await tokenWith(
+      'path "secret/*" { capabilities = ["read", "list"] }\npath "old/*" { capabilities = ["read", "list"] }',
+    )
+    const { gaps } = await read(token, 0)
     expect(gaps[0]).toBe('41 of 42 secrets not read (a random sample of 1 was read)')
+    expect((await read(server.rootToken, 0)).contents.isSample).toBe(false)
   })
 
   if (product === 'openbao') {
@@ -121,7 +138,7 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
         namespace: 'team/app/',
         secrets: { stored: 1, returned: 1 },
       })
-      expect(gaps).toEqual(['3 mounts not checked', '4 of 8 keys and roles not checked'])
+      expect(gaps).toEqual(['1 mount not fully checked'])
       expect(rows['secrets-read']?.result).toBe('met')
     })
   }
@@ -129,6 +146,10 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
   test('are all read under a rate limit quota', async () => {
     const quota = 'sys/quotas/rate-limit/secrets'
     await post(quota, { path: 'secret/', rate: 10 })
+    const reader = await tokenWith('path "secret/*" { capabilities = ["read", "list"] }')
+    expect((await read(reader)).mount('secret/')?.secrets).toMatchObject({ returned: 38 })
+    // Without an exemption, the root token would wait for longer than a request may take.
+    await post(quota, { path: 'secret/', rate: 1, interval: '1h' })
     const { mount } = await read(server.rootToken)
     await server.api.call('DELETE', quota)
     expect(mount('secret/')?.secrets).toMatchObject({ returned: 38, unreadable: 0 })
@@ -136,8 +157,8 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
 
   test('leave a PKI unchecked whose intermediate CA is not signed yet', async () => {
     await post('no-ca/intermediate/generate/internal', { common_name: 'ca', key_type: 'ec' })
-    const { mount } = await read(server.rootToken)
-    expect(mount('no-ca/')?.probe?.outcome).toBe('unchecked')
+    const { outcomes } = await read(server.rootToken)
+    expect(outcomes('no-ca/')).toEqual(['refused'])
   })
 
   test('include a certificate of the current issuer, after a rotation', async () => {
@@ -150,12 +171,7 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
     await server.api.call('DELETE', 'rotated/issuer/2024')
     await post('rotated/issuer/2025', { issuer_name: '2025', usage: 'read-only,crl-signing' })
     const { mount } = await read(server.rootToken)
-    expect(mount('rotated/')?.probe).toMatchObject({
-      outcome: 'used',
-      text: 'issued a certificate',
-      listed: 3,
-      untried: 0,
-    })
+    expect(mount('rotated/')?.probe?.text).toBe('used 1 of 3 roles, used 1 of 2 issuers')
   })
 
   test('fail when a stored secret or role is damaged', async () => {
@@ -166,6 +182,6 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
     await damage(`${roles}${await list(server.api, `sys/raw/logical/${roles}`)}`)
     const { rows } = await read(server.rootToken)
     expect(rows['secrets-read']?.because).toMatch(/^1 secret in old\/ cannot be read: /)
-    expect(rows['mounts-used']?.because).toMatch(/^pki\/ cannot be used: /)
+    expect(rows['mounts-used']?.because).toMatch(/^the role .*web.* in pki\/ fails: /)
   })
 })

@@ -1,82 +1,142 @@
 import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
-import { encodePath, listNamespaces, type VaultApi, VaultError } from '../cluster/vault/api.ts'
+import { encodePath, type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import {
   BUILT_IN_ENGINE,
   type Mount,
   type MountTable,
   parseMounts,
 } from '../cluster/vault/mounts.ts'
+import { createEntryNamer, describeEntry, type NamedEntry } from '../cluster/vault/storage-keys.ts'
+import { markForeign } from '../lib/foreign-text.ts'
+import type { Progress } from '../lib/progress.ts'
 import { seconds } from '../lib/time.ts'
 import { appendUpgradeHint } from '../sandbox/images/check-upgrade.ts'
+import { findNamespaces } from './namespaces.ts'
 import { probe } from './probes.ts'
+import { mayReadStorage, readEntries } from './read-entries.ts'
 import { type Kv, readSecrets } from './read-secrets.ts'
 import type { Contents, MountProbe, VaultMount } from './record/contents.ts'
-import { ask, formatVaultErrors, list } from './requests.ts'
+import { ask, formatVaultErrors, ignoreRefusal, list } from './requests.ts'
 
 /** A failure that may be specific to the test server, and so is reported as "not checked". */
 export type Excuse = 'missing-plugin' | 'refused-policy'
 
 type Options = {
+  /** The snapshot file. */
+  readonly path: string
   /** Without a token, only the cluster ID is read. */
   readonly hasToken: boolean
   readonly excuses?: readonly Excuse[]
-  /** Keeps the outcome for each key and role, so that two readings can be compared. */
+  /** Keeps the outcome for each user and role, so that two readings can be compared. */
   readonly isCompared?: boolean
-  /** The time limit for listing and reading all secrets. */
+  /** The time limit for listing and reading all secrets, if the token may not read the storage. */
   readonly budgetMs?: number
   readonly signal?: AbortSignal
+  readonly progress?: Progress
 }
 
 /**
- * Reads a restored server in all namespaces: reads the secrets, uses each other mount once, and lets
- * it parse the policies. Mounts that the token cannot see get their counts from the snapshot file.
+ * Reads a restored server in all namespaces: reads the secrets and all other entries, uses each key,
+ * role and issuer, and lets it parse the policies. Mounts that the token cannot see get their counts
+ * from the snapshot file.
  * @throws {RequestFailed} when the server does not respond
  */
 export async function readContents(
   api: VaultApi,
-  snapshot: Pick<Snapshot, 'mounts' | 'policies' | 'plugins'>,
-  { hasToken, isCompared, excuses = [], budgetMs = seconds(60), signal }: Options,
+  snapshot: Omit<Snapshot, 'seal'>,
+  options: Options,
 ): Promise<Contents> {
+  const { hasToken, isCompared, excuses = [], budgetMs = seconds(60), signal, progress } = options
   const status = await api.call<{ cluster_id: string }>('GET', 'sys/seal-status')
-  const namespaces = hasToken ? await listNamespaces(api, listPermitted) : []
+  const namespaces = await findNamespaces(hasToken ? api : undefined, snapshot.sealedNamespaces)
   const tables = []
-  for (const namespace of namespaces) tables.push(await listVisibleMounts(api, namespace))
+  for (const namespace of namespaces.paths) tables.push(await listVisibleMounts(api, namespace))
   const listed = tables.flatMap(({ mounts }) => mounts)
+  const hasStorage = hasToken && (await mayReadStorage(api))
+  if (hasStorage && snapshot.inventory.others?.quotas) await liftRateLimits(api, listed)
+  const savedAt = Date.parse(snapshot.savedAt ?? '')
   const inFile = new Map(snapshot.mounts.map((mount) => [mount.id, mount]))
+  const findFolder = ({ id }: { readonly id: string }) => inFile.get(id)?.folder ?? `logical/${id}/`
   const describe = ({ id, namespace, path, type }: Mount) => {
     return { id, namespace, path, type, entries: inFile.get(id)?.entries ?? 0 }
   }
 
+  progress?.(() => 'reading the secrets')
   const stores = listed.filter(({ isKv }) => isKv)
   const toKvMount = ({ id, url, hasVersions }: Mount): Kv => {
     const { entries = 0, items } = inFile.get(id) ?? {}
     return { url, hasVersions, stored: hasVersions ? (items?.secrets ?? 0) : entries }
   }
-  const { results, isSample } = await readSecrets(api, stores.map(toKvMount), budgetMs, signal)
+  const limitMs = hasStorage ? Infinity : budgetMs
+  const { results, isSample } = await readSecrets(api, stores.map(toKvMount), limitMs, signal)
   const mounts: VaultMount[] = stores.map((mount, i) => ({ ...describe(mount), ...results[i] }))
 
+  const nameEntry = createEntryNamer(listed, namespaces.open)
+  const storage = !hasStorage
+    ? undefined
+    : await readEntries(api, {
+        path: options.path,
+        savedAt,
+        alreadyRead: new Set(mounts.filter(isFullyRead).map(findFolder)),
+        authorities: new Set(listed.filter(({ type }) => type === 'pki').map(findFolder)),
+        isSealed: namespaces.isSealed,
+        describe: (key) => describeStored(nameEntry(key)),
+        signal,
+        progress: (read) => progress?.(() => `read ${read} of ${snapshot.size.entries} entries`),
+      })
+
+  if (storage && storage.entries.stored !== snapshot.size.entries) {
+    throw new Error('the snapshot file has changed during the test')
+  }
+
+  progress?.(() => 'using the keys and roles')
   for (const mount of listed) {
     const { type, path, isKv } = mount
     if (isKv || BUILT_IN_ENGINE.test(type) || path === 'auth/token/') continue
-    const found = await probe(api, mount, isCompared)
+    const folder = storage && findFolder(mount)
+    const found = await probe(mount, { api, storage: folder, savedAt, isCompared, signal })
     const isExcused = excuses.includes('missing-plugin') || snapshot.plugins.includes(type)
     const missing: MountProbe = {
       outcome: isExcused ? 'unchecked' : 'failed',
       text: `this server has no plugin "${type}"`,
     }
-    mounts.push({ ...describe(mount), probe: found === 'missing' ? missing : found })
+    const expiries = storage?.expiries.get(findFolder(mount))
+    mounts.push({ ...describe(mount), probe: found === 'missing' ? missing : found, expiries })
   }
 
   const seen = new Set(listed.map(({ id }) => id))
-  const policies = await parsePolicies(api, namespaces, snapshot.policies)
+  for (const mount of snapshot.mounts.filter(({ id }) => !seen.has(id))) {
+    const isSealed = tables[0]?.isComplete && namespaces.isSealed(mount.folder)
+    mounts.push({ ...unseen(mount), ...(isSealed && { isSealed }) })
+  }
+  const policies = await parsePolicies(api, namespaces.paths, snapshot.policies)
   return {
     clusterId: status.cluster_id,
     access: !hasToken ? 'none' : tables[0]?.isComplete ? 'mounts' : 'limited',
-    mounts: [...mounts, ...snapshot.mounts.filter(({ id }) => !seen.has(id)).map(unseen)],
+    mounts,
+    entries: storage?.entries,
+    ...(namespaces.sealed.length > 0 && { sealedNamespaces: namespaces.sealed }),
     isSample,
     policies: excuses.includes('refused-policy') ? { ...policies, refused: [] } : policies,
   }
 }
+
+/** A snapshot restores its quotas too. This exempts the test's requests from them. */
+async function liftRateLimits(api: VaultApi, mounts: readonly Mount[]): Promise<void> {
+  const paths = mounts.flatMap(({ namespace, path }) => [path, `${namespace}${path}`])
+  const body = { rate_limit_exempt_paths: [...new Set(paths)] }
+  await ask(api, 'sys/quotas/config', body).catch(ignoreRefusal)
+}
+
+/** Whether the API has found each secret of a mount, and so has decrypted all of its metadata. */
+const isFullyRead = ({ secrets, probe }: VaultMount): boolean =>
+  probe === undefined &&
+  secrets !== undefined &&
+  secrets.returned + secrets.deleted + secrets.destroyed === secrets.stored
+
+/** The mount and the kind of an entry may be recorded. Only the terminal shows its name. */
+const describeStored = (entry: NamedEntry): string =>
+  describeEntry({ ...entry, name: entry.name && markForeign(entry.name) })
 
 /** Describes a mount from the snapshot file alone, which reveals secret counts only for KV v2. */
 function unseen({ id, entries, items }: Snapshot['mounts'][number]): VaultMount {
@@ -131,10 +191,4 @@ async function parsePolicies(
     }
   }
   return policies
-}
-
-/** Ignores an error response. The refused data then counts as not checked. */
-function ignoreRefusal(error: unknown): undefined {
-  if (!(error instanceof VaultError)) throw error
-  return undefined
 }

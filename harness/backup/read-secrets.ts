@@ -1,6 +1,6 @@
 import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import type { SecretCounts, VaultMount } from './record/contents.ts'
-import { ask, formatVaultErrors, list } from './requests.ts'
+import { ask, formatVaultErrors, list, PARALLEL } from './requests.ts'
 
 /** A KV mount. `url` includes the namespace. `stored` is its number of secrets in the snapshot. */
 export type Kv = { readonly url: string; readonly hasVersions: boolean; readonly stored: number }
@@ -15,8 +15,6 @@ type Tally = {
   /** The first error of the server. */
   error?: VaultError
 }
-
-const PARALLEL = 16
 
 /** This many secrets of each mount are read first, so that the sample covers small mounts. */
 const FIRST = 20

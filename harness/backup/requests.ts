@@ -2,6 +2,7 @@ import { encodePath, ignoreStatus, type VaultApi, VaultError } from '../cluster/
 import { markForeign } from '../lib/foreign-text.ts'
 import { formatMs, minutes } from '../lib/time.ts'
 import { pause } from '../lib/until.ts'
+import { failed, refused, type Tried, unchecked } from './uses/use.ts'
 
 /** Joins the errors of a response, which may be a multi-line list, into one line. */
 export const formatVaultErrors = ({ errors, status }: VaultError): string =>
@@ -48,4 +49,38 @@ export async function list(api: VaultApi, path: string): Promise<readonly string
     if (error instanceof VaultError && error.status === 404 && error.errors.length === 0) return []
     throw error
   }
+}
+
+/** Ignores an error response. The refused data then counts as not checked. */
+export function ignoreRefusal(error: unknown): undefined {
+  if (!(error instanceof VaultError)) throw error
+  return undefined
+}
+
+/** Returns what an error response says about a key, a role or a mount. */
+export function classifyError(error: unknown): Tried {
+  if (!(error instanceof VaultError)) throw error
+  if (error.status === 403) return unchecked('the token may not use it')
+  return (error.status >= 500 ? failed : refused)(formatVaultErrors(error))
+}
+
+/** The number of requests that the server gets at a time. */
+export const PARALLEL = 16
+
+/** Maps all items, several at a time, and keeps their order. */
+export async function inParallel<T, Result>(
+  items: readonly T[],
+  signal: AbortSignal | undefined,
+  work: (item: T) => Promise<Result>,
+): Promise<readonly Result[]> {
+  const results: Result[] = []
+  const queue = items.entries()
+  const takeItems = async () => {
+    for (const [i, item] of queue) {
+      signal?.throwIfAborted()
+      results[i] = await work(item)
+    }
+  }
+  await Promise.all(Array.from({ length: PARALLEL }, takeItems))
+  return results
 }

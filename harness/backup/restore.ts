@@ -13,6 +13,9 @@ import { CutOff, upload } from './upload.ts'
 /** The timeout of a restore, long enough for a snapshot of many GB. */
 const RESTORE_MS = minutes(15)
 
+/** The errors of the barrier, when the root key does not decrypt the keyring. */
+const KEYRING_ERROR = /unseal failed, invalid key|term mis-match|keyring/i
+
 /** The snapshot cannot be restored, even with the right keys. Other errors leave it untested. */
 export class RestoreFailed extends ExplainedError {
   override readonly name = 'RestoreFailed'
@@ -62,8 +65,12 @@ async function restoreOnce(
     // The restore is asynchronous. With other unseal keys, the server then seals itself.
     if (isShamir) {
       await waitUntil('sealed', server)
-      await unseal(api, shares).catch((cause) => {
+      await unseal(api, shares, signal).catch((cause) => {
         const why = getErrorMessage(cause)
+        // Wrong keys fail earlier: at the root key, which they encrypt.
+        areKeysRight = cause instanceof ServerFailed || KEYRING_ERROR.test(why)
+        if (cause instanceof ServerFailed) throw cause
+        if (areKeysRight) throw new Error(`the keyring cannot be decrypted: ${why}`, { cause })
         throw new Error(`these keys do not unseal the snapshot: ${why}`, { cause })
       })
       areKeysRight = true
@@ -99,7 +106,7 @@ export async function resumeAfterRestart(
   { type }: StoredSeal,
   shares: readonly Secret[],
 ): Promise<void> {
-  if (type === 'shamir') await unseal(server.api, shares)
+  if (type === 'shamir') await unseal(server.api, shares, server.signal)
   await waitUntil('leader', server)
 }
 
@@ -123,7 +130,7 @@ async function waitUntil(
 }
 
 /** Unseals the server, with retries: it discards keys that arrive while it is still sealing. */
-async function unseal(api: VaultApi, keys: readonly Secret[]): Promise<void> {
+async function unseal(api: VaultApi, keys: readonly Secret[], signal?: AbortSignal): Promise<void> {
   for (let attempt = 1; attempt <= 5; attempt++) {
     await api.call('PUT', 'sys/unseal', { body: { reset: true } })
     for (const key of keys) {
@@ -131,7 +138,7 @@ async function unseal(api: VaultApi, keys: readonly Secret[]): Promise<void> {
       const { sealed } = await api.call<{ sealed: boolean }>('PUT', 'sys/unseal', { body })
       if (!sealed) return
     }
-    await pause(1000)
+    await pause(1000, signal)
   }
   throw new Error('the server stays sealed. Was a key given twice?')
 }

@@ -8,6 +8,8 @@ const SERVES = '[INFO]  core: post-unseal setup complete'
 const LOADED = '[INFO]  expiration: lease restore complete'
 const RESTORE = '[INFO]  core: shutting down prior to restoring snapshot'
 const SEALED = '[INFO]  core: marked as sealed'
+const UNSEALED = '[INFO]  core: vault is unsealed'
+const KEK = 'core: error performing key upgrades: error="error reloading shamir kek key"'
 const LEASE = 'expiration: error restoring leases: error="failed to decode lease entry a/h1"'
 const SETUP = 'core: raft snapshot restore failed postUnseal: error="failed to setup mount table"'
 const REVOKE = '[ERROR] expiration: failed to revoke lease: lease_id=a error="connection refused"'
@@ -16,7 +18,13 @@ test.each([
   ['serves while it loads its leases', [START, SERVES], 'loading'],
   ['has loaded them before it serves', [START, LOADED, SERVES], 'loaded'],
   ['has loaded only its initial data', [START, LOADED, RESTORE, START, SERVES], 'loading'],
-  ['needs the keys of the snapshot', [START, LOADED, RESTORE, SEALED], 'idle'],
+  ['needs the keys of the snapshot', [START, LOADED, RESTORE, SEALED], 'locked'],
+  [
+    'seals itself after it got those keys',
+    [RESTORE, SEALED, UNSEALED, `[ERROR] ${KEK}`, SEALED],
+    'sealed',
+    KEK,
+  ],
   ['has a mount with a misleading name', [START, `[INFO]  core: path=${LOADED}`], 'loading'],
   ['cannot revoke an expired lease', [START, REVOKE, LOADED], 'loaded'],
   [
@@ -60,10 +68,23 @@ test.each([
 })
 
 test('the collectors that cannot be reached are found', () => {
-  const log = `  | error writing to socket "logs.internal:9090": 2 errors occurred:
+  const log = `2026-12-24T03:13:01.868Z [ERROR] core: failed to audit request: path=a
+  error=
+  | error writing to socket "logs.internal:9090": 2 errors occurred:
   | \\t* error connecting to "tcp" address "logs.internal:9090": dial tcp: lookup logs.internal: no such host
   | \\t* error connecting to "tcp" address "10.0.0.7:601": dial tcp 10.0.0.7:601: connect: connection refused`
   expect(parseAuditCollectors(log)).toEqual(['logs.internal:9090', '10.0.0.7:601'])
+})
+
+test("OpenBao's collectors are found, and no database", () => {
+  const log = `2026-12-24T03:13:01.868Z [ERROR] audit: backend failed to log request: backend=main/
+  error=
+  | 2 errors occurred:
+  | \\t* dial tcp 10.0.0.7:601: connect: connection refused
+  | \\t* dial tcp: lookup logs.internal on 127.0.0.11:53: write: operation not permitted
+2026-12-24T03:13:01.868Z [ERROR] expiration: failed to revoke lease:
+  | \\t* dial tcp 10.0.0.8:5432: connect: connection refused`
+  expect(parseAuditCollectors(log)).toEqual(['10.0.0.7:601', 'logs.internal:9514'])
 })
 
 test('a flooded log stays small, and its follower misses no line', async () => {

@@ -5,8 +5,11 @@ import { markForeign } from '../lib/foreign-text.ts'
 
 /** How far a server has loaded its data, according to its log. */
 export type Loading = {
-  /** A server is `idle` while it replaces its data, and `sealed` after it has given up on them. */
-  readonly phase: 'idle' | 'loading' | 'loaded' | 'sealed'
+  /**
+   * A server is `idle` while it replaces its data, `locked` if these need other unseal keys, and
+   * `sealed` after it has given up on them.
+   */
+  readonly phase: 'idle' | 'locked' | 'loading' | 'loaded' | 'sealed'
   /** The last error since the server began to load that can make it seal itself. */
   readonly error?: string
 }
@@ -18,14 +21,30 @@ export type Loading = {
  */
 export function trackLoading(state: Loading, line: string): Loading {
   const [, level, message = ''] = /^\S+ \[(\w+)\] +(.*)/.exec(line) ?? []
-  if (message === 'core: post-unseal setup starting') return { phase: 'loading' }
+  if (state.phase === 'sealed') return state
+  const isUnsealed = state.phase === 'locked' && message === 'core: vault is unsealed'
+  if (isUnsealed || message === 'core: post-unseal setup starting') return { phase: 'loading' }
   if (message === 'core: shutting down prior to restoring snapshot') return { phase: 'idle' }
-  // An idle server seals itself if the snapshot has other unseal keys, which is expected.
-  if (state.phase === 'idle' || state.phase === 'sealed') return state
-  if (message === 'expiration: lease restore complete') return { ...state, phase: 'loaded' }
-  if (message === 'core: marked as sealed') return { ...state, phase: 'sealed' }
+  const isIdle = state.phase === 'idle' || state.phase === 'locked'
+  if (message === 'core: marked as sealed') return { ...state, phase: isIdle ? 'locked' : 'sealed' }
+  if (message === 'expiration: lease restore complete' && !isIdle) {
+    return { ...state, phase: 'loaded' }
+  }
   const isCause = level === 'ERROR' && /^(core:|expiration: error restoring) .*error=/.test(message)
   return isCause ? { ...state, error: message.replaceAll('\\"', '"') } : state
+}
+
+const FAILED_SETUP = /(?:post-unseal|cluster|leader advertisement) setup failed: error="?(.+?)"?$/
+
+/** Whether a line says that the server could not become the leader. It tries again for ever. */
+export const isFailedSetup = (line: string): boolean => FAILED_SETUP.test(line)
+
+/** Returns the seal's error, if a line says that the server stays sealed because of it. */
+export function parseSealRefusal(line: string): string | undefined {
+  const refusal = /(?:failed to get stored keys|fetching stored unseal keys failed): (.+)/.exec(
+    line,
+  )
+  return refusal?.[1] && markForeign(refusal[1])
 }
 
 const PARTS: Readonly<Record<string, string>> = {
@@ -41,24 +60,26 @@ export function parseSetupFailures(log: string): readonly string[] {
     const last = error?.split(': ').slice(-2).join(': ').replaceAll('\\"', '"')
     return `${PARTS[kind] ?? kind} ${path}: ${markForeign(last ?? '')}`
   })
-  const setups = log.matchAll(/post-unseal setup failed: error="?(.+?)"?$/gm)
+  const setups = log.matchAll(new RegExp(FAILED_SETUP, 'gm'))
   const all = parts.length > 0 ? parts : [...setups].map(([, error = '']) => markForeign(error))
   return [...new Set(all)]
 }
 
 /** Lists the addresses to which the server could not send its audit log. */
-export const parseAuditCollectors = (log: string): readonly string[] => [
-  ...new Set(
-    [...log.matchAll(/error connecting to \\?"tcp\\?" address \\?"([\w.-]+:\d+)/g)].map(
-      ([, at = '']) => at,
-    ),
-  ),
-]
+export function parseAuditCollectors(log: string): readonly string[] {
+  // An error with several causes goes on in lines without a time.
+  const errors = log.match(/^\S+ \[ERROR\] .*\baudit\b.*(\n\s.*)*/gm)?.join('\n') ?? ''
+  const ofVault = errors.matchAll(/error connecting to \\?"tcp\\?" address \\?"([\w.-]+:\d+)/g)
+  // OpenBao names the port only after the name of the host has resolved.
+  const ofOpenBao = errors.matchAll(/\* dial tcp(?: ([\d.]+:\d+): |: lookup ([\w.-]+))/g)
+  const all = [...ofVault, ...ofOpenBao].map(([, address, name]) => address ?? `${name}:9514`)
+  return [...new Set(all)]
+}
 
 /** Returns the folder of the file that an audit device cannot create on a read-only file system. */
 export function parseReadOnlyFolder(line: string): string | undefined {
-  if (!/^\S+ \[ERROR\] +core: failed to create audit entry.*read-only file system/.test(line))
-    return undefined
+  const failure = /^\S+ \[ERROR\] +core: (failed to create audit entry|sanity check failed)/
+  if (!failure.test(line) || !line.includes('read-only file system')) return undefined
   const [, file = '/'] = /unable to open \\?"(\/[\w./@-]+)\\?"/.exec(line) ?? []
   return dirname(normalize(file))
 }

@@ -235,7 +235,8 @@ async function checkData(context: Context): Promise<void> {
   const { events, step } = context
   const isOwn = await isOwnCluster(context)
   const token = isOwn ? await findToken(context) : undefined
-  const read = () => recordContents(context, token, listExcuses(context))
+  const read = (progress: Progress) =>
+    recordContents(context, token, listExcuses(context), progress)
   const { clusterId } = await step('Read its data', read)
   events.add({ type: 'note', text: `cluster ID: ${clusterId}` })
   if (!isOwn) return
@@ -344,16 +345,19 @@ async function findToken({ token: given, shares, events, secrets, server: { api 
 
 /** Reads and records the server's data. `upgrade` names a newer release. */
 async function recordContents(
-  { backup, server, upgradeTo, events, signal }: Context,
+  { backup, file, server, upgradeTo, events }: Context,
   token: Secret | undefined,
   excuses: readonly Excuse[],
+  progress: Progress,
   upgrade?: string,
 ) {
   const options = {
+    path: file.path,
     hasToken: token !== undefined,
     isCompared: upgradeTo !== undefined,
     excuses,
-    signal,
+    signal: server.signal,
+    progress,
   }
   const reading = readContents(server.api.withToken(token), backup.snapshot, options)
   // If the server has failed meanwhile, its error is the finding, and not each refused request.
@@ -391,7 +395,8 @@ async function checkUpgrade(context: Context, firstToken: Secret | undefined): P
   if (upgraded === undefined) return
   context.server = upgraded
   // `tryUpgrade` has reported the plugins that are missing.
-  const read = () => recordContents(context, token, ['missing-plugin'], title)
+  const read = (progress: Progress) =>
+    recordContents(context, token, ['missing-plugin'], progress, title)
   await step(`Read its data with ${title}`, read)
   const passes = `${title} passes your checks, as ${formatImageRelease(old)} did`
   await runChecks(context, token, 'newerCli').catch((error) => {

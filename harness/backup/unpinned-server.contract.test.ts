@@ -46,7 +46,10 @@ const locate = (fixture: string) =>
 /** The descriptor is not open, so the output shows each attempt to read a key. */
 async function testSnapshot(path: string, options: readonly string[], env = {}) {
   const args = [path, '--offline', '--shares-fd', '99999', '--out', newFolder(), ...options]
-  const { stdout, status } = await callDrill(['snapshot', 'test', ...args], env)
+  const { stdout, status } = await callDrill(
+    ['snapshot', 'test', '--max-age', '36500d', ...args],
+    env,
+  )
   return { stdout, status, readsKeys: stdout.includes('99999 cannot be read') }
 }
 

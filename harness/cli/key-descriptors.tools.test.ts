@@ -45,7 +45,7 @@ describe('the descriptor of the key shares', () => {
     '--shares-fd 3 3< key-shares 63<&3',
     '--shares-fd 60 --token-fd 70 --passphrase-fd 80 60< key-shares 70<&60 80< key-shares',
   ])('reaches no child of Node with %s', (options) => {
-    const command = `node ${ROOT}/harness/cli.ts snapshot test ${ROOT}/fixtures/snapshots/openbao-shamir.snap ${options}`
+    const command = `node ${ROOT}/harness/cli.ts snapshot test ${ROOT}/fixtures/snapshots/openbao-shamir.snap --max-age 36500d ${options}`
     const { stdout, inherited } = observe(command, { gzip: 'exec gzip "$@"', git: 'exit 1' })
     expect(inherited).not.toContain('key-shares')
     expect(stdout).toContain('Docker is not installed')

@@ -77,16 +77,21 @@ test('a backup of Vault with the engine aws fails on OpenBao', async () => {
   expect(status).toBe(1)
 })
 
-test('a token that may read nothing passes, and the headline and the report say so', async () => {
+test('a token that may read nothing is inconclusive, unless only the unsealing is tested', async () => {
   const backup = await save(async ({ api }) => {
     const body = { policies: ['default'] }
     type Created = { auth: { client_token: string } }
     return (await api.call<Created>('POST', 'auth/token/create', { body })).auth.client_token
   })
-  const { stdout, status } = await testSnapshot(backup)
-  expect(stdout).toMatch(/^PASSED .*; 42 of 42 secrets not read/m)
-  const report = readFileSync(/^report (.*)/m.exec(stdout)?.[1] ?? '', 'utf8')
-  expect(report).toContain('Passed (42 of 42 secrets not read')
+  const stdout = expect.stringContaining('the token may read none of its data')
+  expect(await testSnapshot(backup)).toMatchObject({ status: 2, stdout })
+  const project = `${backup.path}.yaml`
+  writeFileSync(
+    project,
+    'objectives: { rto: 1h, rpo: 1h }\nbackups: { test: unsealing }\nserver: { seal: shamir }',
+  )
+  const { status, stdout: narrowed } = await testSnapshot(backup, '--project', project)
+  expect(narrowed).toMatch(/^PASSED .*only the unsealing was tested/m)
   expect(status).toBe(0)
 })
 
@@ -107,7 +112,7 @@ test('a backup with 200,000 secrets in one folder passes', async () => {
   const path = newPath()
   const { share } = await saveWithBallast(path, { secrets: 200_000 })
   const { stdout, status } = await testSnapshot({ path, share })
-  expect(stdout).toMatch(/✓ its secrets can be read: [\d,]+ of 200,000 values returned/)
+  expect(stdout).toMatch(/✓ its secrets can be read: 200,000 of 200,000 values returned/)
   expect(status).toBe(0)
 })
 

@@ -161,7 +161,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
 
     test('a snapshot is restored, and its secrets are counted', async () => {
       const { said, exitCode } = await testSnapshot(cluster, backup, SHARES, cluster.data.keys)
-      expect(said).toMatch(/^ {2}· Snapshot age +\d/m)
+      expect(said).toMatch(/^ {2}✓ Snapshot age +\d/m)
       expect(said).toMatch(/✓ the server can reach .*: a test connection was refused$/m)
       expect(said).toContain(`✓ its secrets can be read: ${stored} of ${stored} values returned`)
       expect(said).toContain('secret/ (4)')
@@ -279,9 +279,9 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
           cluster,
           `s3://${cluster.names.bucket}/cronjob/`,
         )
-        expect(said).toMatch(/^PASSED s3:.*vaultsnapshot-2026-12-23-02-00-00\.snap/m)
-        expect(said).toContain(`${stored} of ${stored} secrets not read`)
-        expect(exitCode).toBe(0)
+        expect(said).toMatch(/^INCONCLUSIVE s3:.*vaultsnapshot-2026-12-23-02-00-00\.snap/m)
+        expect(said).toContain('the test had no token to read its data')
+        expect(exitCode).toBe(2)
       })
 
       test("a user's image is used, and no data is left after a kill", async () => {

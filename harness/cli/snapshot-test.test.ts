@@ -24,6 +24,8 @@ const NO_AWS = {
   AWS_ENDPOINT_URL: 'http://127.0.0.1:1',
 }
 
+const ANY_AGE = ['--max-age', '36500d']
+
 /** With Docker, a test would get its images before it checks the seal. */
 const NO_DOCKER = { DOCKER_HOST: 'unix:///nowhere' }
 
@@ -34,7 +36,7 @@ function testSnapshot(
   { env, keys }: { readonly env?: NodeJS.ProcessEnv; readonly keys?: string } = {},
 ) {
   const shares = keys === undefined ? [] : ['--shares-fd', String(descriptorOf(keys))]
-  const args = ['snapshot', 'test', file, '--out', newFolder(), ...shares, ...options]
+  const args = ['snapshot', 'test', file, '--out', newFolder(), ...ANY_AGE, ...shares, ...options]
   return callDrill(args, { ...NO_AWS, ...NO_DOCKER, ...env })
 }
 

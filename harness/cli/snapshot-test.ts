@@ -51,7 +51,7 @@ type Options = LocationFlags & {
 
 export const snapshotTestCommand = (): Command =>
   new Command('test')
-    .description('restore the latest snapshot in an isolated server, and read its secrets')
+    .description('restore the latest snapshot in an isolated server, and read all of its data')
     .argument('[location]', `${PLACE} (default: backups.location of the project)`)
     .addOption(buildProductOption('default: the product that wrote the snapshot'))
     .option('--image <reference>', 'the container image of your servers')
@@ -82,7 +82,7 @@ export const snapshotTestCommand = (): Command =>
     )
     .option(
       '--max-age <duration>',
-      'fail if the snapshot is older (default for the newest: the RPO, or 25h)',
+      'fail if the snapshot is older (default without --random: the RPO, or 25h)',
       parseMs,
     )
     .option('--random', 'test a random older backup instead of the newest')

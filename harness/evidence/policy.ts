@@ -88,7 +88,8 @@ function demandRealBackup(project: Project, all: readonly Proof[], tested: reado
   )
   const isRequired = tested.some((each) => each.proofs.some((proof) => proofs.includes(proof)))
   if (isRequired || !project.hasKey(['backups', 'location'])) return []
-  return [demandPass('Restore of the real backup', proofs, project)]
+  const what = project.backups.test === 'unsealing' ? 'Unsealing' : 'Restore'
+  return [demandPass(`${what} of the real backup`, proofs, project)]
 }
 
 const demandPass = (title: string, proofs: readonly Proof[], { evidence }: Project): Demand => ({

@@ -66,6 +66,17 @@ export async function issueCertificate(
   return { cert: `${certificate.toString('pem')}\n`, key: exportPem(pair.privateKey) }
 }
 
+/** Returns a certificate signing request as PEM. Its private key is discarded. */
+export async function createSigningRequest(name: string): Promise<string> {
+  const x509 = await loadX509()
+  const request = await x509.Pkcs10CertificateRequestGenerator.create({
+    name: `CN=${name}`,
+    keys: await generateKeys(),
+    signingAlgorithm: ALGORITHM,
+  })
+  return request.toString('pem')
+}
+
 /** Loads the X.509 library on first use, because the import takes 0.15 s. */
 async function loadX509() {
   await import('reflect-metadata')

@@ -81,3 +81,6 @@ export class Clock {
     return Number((process.hrtime.bigint() - this.#originNs) / 1000n) / 1000
   }
 }
+
+/** Converts milliseconds since 1970 to whole days since 1970. */
+export const toDay = (time: number): number => Math.floor(time / hours(24))

@@ -143,6 +143,7 @@ const COMPARED: Readonly<Record<string, readonly [value: unknown, needs?: Settin
   'backups.accept.token-expires': ['Agent', OWN_JOB],
   'backups.accept.only-on-node': ['NFS', OWN_JOB],
   'backups.versioned': [true],
+  'backups.test': ['unsealing'],
   'backups.expect.cluster-id': ['0f8fad5b-d9cb-469f-a165-70867728950e'],
   'backups.expect.mounts': [['secret']],
   'backups.expect.secrets': [10],
@@ -251,7 +252,7 @@ const ON_BOTH_TARGETS = [
   ...['location', 'endpoint', 'kms-alias', 'every', 'bandwidth', 'retention'].map(
     (key) => `backups.${key}`,
   ),
-  ...['copy', 'copy-lag', 'versioned', 'accept', 'expect'].map((key) => `backups.${key}`),
+  ...['copy', 'copy-lag', 'versioned', 'accept', 'test', 'expect'].map((key) => `backups.${key}`),
   ...[
     'folder',
     'procedures',

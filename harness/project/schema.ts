@@ -675,6 +675,12 @@ export const ProjectFile = z.strictObject({
         .describe(
           'Findings that are intended at your site, each with its reason. They then do not prevent a pass.',
         ),
+      test: z
+        .enum(['contents', 'unsealing'])
+        .optional()
+        .describe(
+          'What `snapshot test` must show. With `unsealing`, it can pass without a token or recovery keys, and its result and the audit report claim no more than that. Default: `contents`.',
+        ),
       expect: z
         .strictObject({
           'cluster-id': Text.optional().describe('The `Cluster ID` that `vault status` prints.'),

@@ -61,7 +61,6 @@ const setup = <Data>(describe: Wording<Data>['describe'], advise?: Wording<Data>
 /** Adds `upgrade`, the new release, for a caveat that applies only to the upgraded server. */
 type OnServer<Data> = Data & { upgrade?: string | undefined }
 type Unread = OnServer<{ unread: number; stored: number; sample?: number | undefined }>
-type SkippedItems = { items: number; stored: number; why: string }
 type StatedDoubt = { reason: string; text: string; explanation?: Explained['explanation'] }
 type Listing = { role: string; location: string; files: number; ignored: number; valid: number }
 
@@ -234,17 +233,33 @@ const CAVEATS = {
   'keys-not-checked': setup<{ keys: readonly string[]; why: string }>(
     ({ keys, why }) => `this run has not checked ${keys.join(', ')} of the project file: ${why}`,
   ),
-  'secrets-not-read': narrowsBecause<Unread & { isDenied: boolean }>(
-    (data) => `${nameServer(data)}${describeUnread(data)}`,
-    ({ isDenied, sample }) => isDenied && `the token may not read ${sample ? 'some of ' : ''}them`,
+  'unsealing-only': narrows(
+    () => 'only the unsealing was tested',
+    () => 'the snapshot was restored and unsealed, but the test has read none of its data',
   ),
-  'no-token': narrows<Unread>(
-    (data) => `${nameServer(data)}${describeUnread(data)}, because the test had no token`,
-    (data) =>
-      `${nameServer(data)}${describeUnread(data)}, because the test had no token. Mounts and policies were not checked either`,
+  'entries-not-read': narrows<{ refused?: number | undefined }>(
+    ({ refused }) =>
+      `${refused ? count(refused, 'stored entry', 'stored entries') : 'stored entries'} not read`,
+    ({ refused }) =>
+      `the token may not read ${refused ? `${refused} entries of ` : ''}the storage, so a damaged token, identity or old version would go unnoticed`,
+    () => 'To read each entry, pass the unseal or recovery keys, and no --token-fd',
+  ),
+  'namespace-sealed': narrows<{ name: string; keys?: string }>(
+    ({ name }) => `the namespace ${name} is sealed`,
+    ({ name, keys = 'its key shares' }) =>
+      `the namespace ${name} has its own seal, so its data was not read, and a restore also needs ${keys}`,
+  ),
+  'external-systems': setup<{ mounts: string }>(
+    ({ mounts }) =>
+      `the external systems of ${mounts} were not checked, because the server is isolated`,
+  ),
+  'secrets-not-read': narrowsBecause<Unread & { isDenied: boolean; mounts: string }>(
+    (data) => `${nameServer(data)}${describeUnread(data)}`,
+    ({ isDenied, sample, mounts }) =>
+      `they are in ${mounts}${isDenied ? `, and the token may not read ${sample ? 'some of ' : ''}them` : ''}`,
   ),
   'mounts-not-checked': narrowsBecause<OnServer<{ mounts: number; why: string }>>(
-    (data) => `${nameServer(data)}${count(data.mounts, 'mount')} not checked`,
+    (data) => `${nameServer(data)}${count(data.mounts, 'mount')} not fully checked`,
     ({ why }) => why,
   ),
   'policies-not-checked': narrowsBecause<OnServer<{ unparsed: number; stored: number }>>(
@@ -256,14 +271,6 @@ const CAVEATS = {
       `the backed-up cluster has ${real}, but the project's drills use ${drilled}`,
     ({ key }) =>
       `To make the drills match that cluster, set ${key === 'data' ? 'the key "data"' : key} in the project file`,
-  ),
-  'items-not-checked': narrowsBecause<SkippedItems>(
-    (data) => `${countSkipped(data)} not checked`,
-    ({ why }) => why,
-  ),
-  'items-not-compared': narrowsBecause<SkippedItems>(
-    (data) => `${countSkipped(data)} not compared`,
-    ({ why }) => why,
   ),
   'no-client-request': narrows(
     () => 'the test did not log in or read as your applications do',
@@ -288,9 +295,10 @@ const CAVEATS = {
     ({ pattern, ageMs }) =>
       `a backup job may have stopped: the newest snapshot named ${pattern} is ${formatMs(ageMs)} old${pattern.includes('#') ? ' (# stands for a number)' : ''}`,
   ),
-  'files-read': setup<Listing>(({ role, location, files, ignored, valid }) => {
+  'files-read': setup<Listing & { archived?: number }>((listing) => {
+    const { role, location, files, ignored, valid, archived } = listing
     const others = ignored > 0 ? ` (not counting ${count(ignored, 'unrelated file')})` : ''
-    const checked = `. This command read and verified ${valid} of them, and restored none`
+    const checked = `. This command read and verified ${valid} of them, and restored none${archived ? `. ${archived} are archived, and count by their listing` : ''}`
     return `the ${role === 'copy' ? 'copy' : 'location'} ${location} has ${count(files, 'backup file')}${others}${files > 0 ? checked : ''}`
   }),
   'file-times': setup<{ dated: number; undated: number; misdated: number }>(
@@ -413,16 +421,12 @@ const joinDistinct = (names: readonly string[]): string => [...new Set(names)].j
 
 const nameServer = ({ upgrade }: OnServer<unknown>): string => (upgrade ? `on ${upgrade}, ` : '')
 
-const countSkipped = ({ items, stored }: SkippedItems): string =>
-  `${items.toLocaleString('en')} of ${count(stored, 'key or role', 'keys and roles')}`
-
 function describeState(state: string): string {
   if (state === 'removed') return 'no longer a Raft peer'
   return state === 'failing' ? 'failing its health check' : state
 }
 
 function describeUnread({ unread, stored, sample }: Unread): string {
-  if (stored === 0) return 'no secret read'
   const [some, all, size] = [unread, stored, sample].map((number) => number?.toLocaleString('en'))
   return `${some} of ${all} secrets not read${size ? ` (a random sample of ${size} was read)` : ''}`
 }

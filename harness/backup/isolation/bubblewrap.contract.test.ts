@@ -10,6 +10,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { CHECKOUT } from '../../../tests/support/checkout.ts'
 import { type OneServer, startOneServer } from '../../../tests/support/one-server.ts'
 import { runShell, shell } from '../../../tests/support/run-shell.ts'
 import { readSnapshot } from '../../cluster/snapshot/snapshot.ts'
@@ -57,7 +58,7 @@ beforeAll(async () => {
     await using server = await startOneServer({ product })
     await server.enableKv2('secret')
     await server.api.call('POST', 'secret/data/a', { body: { data: { a: 'b' } } })
-    // OpenBao takes audit devices only from its configuration.
+    // OpenBao's API creates no audit devices. server-log.contract.test.ts has them for both.
     for (const [name, body] of Object.entries(product === 'vault' ? AUDIT_DEVICES : {})) {
       await server.api.call('POST', `sys/audit/${name}`, { body })
     }
@@ -98,7 +99,11 @@ describe.for(PRODUCTS)('%s', (product) => {
     restoreLease(product))
 })
 
+/** What Ubuntu's AppArmor profile does to the child of bubblewrap. */
+const WITHOUT_CAPABILITIES = `set -- "\${@/#--cap-add/--cap-drop}"`
+
 test.for([
+  ['gives no capability', WITHOUT_CAPABILITIES, 'AppArmor profile'],
   ['keeps the network', 'shift; set -- --unshare-pid "$@"', 'would have the interfaces'],
   ['shows a device', 'set -- --dev /dev "$@"', "would have the host's files"],
   ['mounts a folder writable', `set -- "\${@/#--ro-bind-try/--bind-try}"`, 'not be read-only'],
@@ -111,6 +116,18 @@ test.for([
   expect({ status, printed }).toEqual({ status: 2, printed: expect.stringContaining(says) })
   expect(printed).not.toContain('Restore the snapshot')
   expect(readFileSync(join(folder, 'a.prom'), 'utf8')).toContain('result="inconclusive"} 1')
+})
+
+test("the guide's check tells whether bubblewrap may have capabilities", async () => {
+  const guide = readFileSync(join(CHECKOUT, 'docs/guides/scheduled-tests.md'), 'utf8')
+  const [check = 'false'] = /^bwrap .*/m.exec(guide) ?? []
+  const script = `#!/bin/bash\n${WITHOUT_CAPABILITIES}\nexec /usr/bin/bwrap "$@"\n`
+  writeFileSync(join(folder, 'bwrap'), script, { mode: 0o755 })
+  const asUser =
+    process.geteuid?.() === 0 ? 'setpriv --reuid 65530 --regid 65530 --clear-groups' : ''
+  expect(await runShell(`${asUser} ${check}`, folder)).toEqual({ status: 0, printed: '' })
+  const { printed } = await runShell(`PATH=$PWD:$PATH ${asUser} ${check}`, folder)
+  expect(printed).toContain('Operation not permitted')
 })
 
 test('the server has nothing of the host, and a killed test leaves only its record', async () => {

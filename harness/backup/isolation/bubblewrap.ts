@@ -50,7 +50,7 @@ export async function isolateOnHost(
   const { call, output } = startInside(binary, stack)
   await call('prepare', SYSTEM, listInheritable()).catch((cause) => {
     throw new Error(
-      `the server cannot be isolated: ${getErrorMessage(cause)}. --binary needs user namespaces, and the packages bubblewrap and iproute2: see docs/guides/scheduled-tests.md`,
+      `the server cannot be isolated: ${getErrorMessage(cause)}. --binary needs user namespaces, and the packages bubblewrap and iproute2. On Ubuntu, it also needs an AppArmor profile: see docs/guides/scheduled-tests.md#allow-bubblewrap`,
       { cause },
     )
   })

@@ -25,12 +25,16 @@ const kv = (stored: number, counts: Partial<SecretCounts>, path = 'secret/'): Va
 const unseen: VaultMount = { id: 'a', entries: 0, secrets: { stored: 40, ...NONE } }
 const good = kv(100, { returned: 100 }, 'good/')
 
+const NO_ENTRIES = { leftOut: 0, removed: 0, sealed: 0, refused: 0, damaged: 0, named: [] }
+const ENTRIES = { stored: 200, read: 200, ...NO_ENTRIES }
+
 function recordOf(...all: readonly Partial<Contents>[]) {
   const policies = { stored: 2, parsed: 2, refused: [] }
   const usual = {
     clusterId: 'a',
     access: 'mounts',
     mounts: [good],
+    entries: ENTRIES,
     isSample: false,
     policies,
   } as const
@@ -60,6 +64,30 @@ test.each<[string, readonly VaultMount[], string]>([
 ])('a snapshot test fails when %s', (_, mounts, because) => {
   const verdict = judge(recordOf({ mounts }))
   expect(verdict).toMatchObject({ result: 'failed', because: expect.stringContaining(because) })
+})
+
+test('a damaged entry fails, and is named', () => {
+  const named = [{ name: 'transit/: the key orders', why: 'cannot be decrypted' }]
+  expect(judge(recordOf({ entries: { ...ENTRIES, read: 198, damaged: 2, named } }))).toMatchObject({
+    result: 'failed',
+    because: '2 of 200 stored entries are damaged.',
+    explanation: ['transit/: the key orders cannot be decrypted', '1 more'],
+  })
+})
+
+test.each<[string, Partial<Contents>]>([
+  ['there is no token', { access: 'none', mounts: [unseen] }],
+  ['the token sees no mount', { access: 'limited', mounts: [unseen] }],
+  ['the token may only list', { mounts: [kv(20, { denied: 20 })] }],
+])('a test that reads no data proves only the unsealing, when %s', (_, contents) => {
+  const record = recordOf({ ...contents, entries: undefined })
+  expect(judge(record)).toMatchObject({ result: 'inconclusive', reasons: ['not-tested'] })
+  const backup = { ...record.plan.backup, isUnsealingOnly: true } as const
+  const { result, caveats } = judgeRun({ ...record, plan: { ...record.plan, backup } })
+  expect([result, ...listHeadlinePhrases(caveats)]).toEqual([
+    'passed',
+    'only the unsealing was tested',
+  ])
 })
 
 test('a sample fails when most of it is destroyed', () => {
@@ -96,10 +124,14 @@ test.each<[string, Partial<Contents>, string, boolean]>([
     '40 of 42 secrets not read',
     false,
   ],
+  ['the token may not read the storage', { entries: undefined }, 'stored entries not read', true],
   [
-    'there is no token',
-    { access: 'none', mounts: [unseen] },
-    '40 of 40 secrets not read, because the test had no token',
+    'a namespace is sealed',
+    {
+      mounts: [good, { ...unseen, isSealed: true }],
+      sealedNamespaces: [{ id: 'a', path: 'tenant/', threshold: 2, shares: 3 }],
+    },
+    'the namespace tenant/ is sealed',
     false,
   ],
   [
@@ -181,15 +213,12 @@ test.each<[string, Partial<Contents>, string]>([
     { mounts: [kv(9, { returned: 2 })], access: 'limited' },
     'inconclusive met',
   ],
-  [
-    'there is neither a token nor data',
-    { access: 'none', mounts: [], policies: { stored: 0, parsed: 0, refused: [] } },
-    'inconclusive inconclusive',
-  ],
   ['there are 10 stores', { mounts: stores(10) }, 'met met'],
   ['there are 11 stores', { mounts: stores(11) }, 'met met'],
 ])('the rows of a snapshot test, when %s', (_, contents, results) => {
-  const rows = judge(recordOf(contents)).objectives.filter(({ id }) => id !== 'check')
+  const rows = judge(recordOf(contents)).objectives.filter(
+    ({ id }) => id !== 'check' && id !== 'entries-read',
+  )
   expect(rows.map(({ result }) => result).join(' ')).toBe(results)
 })
 
@@ -199,6 +228,6 @@ test('a gap that only the upgraded server has is named with its release', () => 
   expect(listHeadlinePhrases(judge(recordOf({ policies }, upgraded)).caveats)).toEqual([
     'the test did not log in or read as your applications do',
     '1 of 2 policies not checked',
-    'on Vault 2.1, 1 mount not checked',
+    'on Vault 2.1, 1 mount not fully checked',
   ])
 })

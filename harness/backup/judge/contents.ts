@@ -1,9 +1,6 @@
-import { isDeepStrictEqual } from 'node:util'
 import { count } from '../../lib/count.ts'
-import { sum } from '../../lib/sum.ts'
-import type { Caveat } from '../../verdict/caveats.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
-import type { Contents, MountProbe, SecretCounts, VaultMount } from '../record/contents.ts'
+import type { Contents, Item, SecretCounts, VaultMount } from '../record/contents.ts'
 
 /** The number of destroyed secrets from which one mount can fail a test by itself. */
 const MANY_DESTROYED = 10
@@ -14,16 +11,19 @@ export const CHECK = { kind: 'check', source: 'snapshot test', isInformational: 
 type ContentResult = {
   readonly measured: string
   readonly problem: string
+  /** The lines below the problem. */
+  readonly explanation?: readonly string[]
   readonly isShown: boolean
 }
 
 /**
- * Judges the secrets, the other mounts and the policies of a restored server. A row that was not
+ * Judges the entries, the secrets, the other mounts and the policies of a restored server. A row that was not
  * checked in full is informational: it fails no test, and is no evidence.
  */
 export function judgeContents(contents: Contents): readonly ObjectiveResult[] {
   const { upgrade } = contents
   const rows = [
+    ['entries-read', 'all its entries can be read', 'reads all its entries', judgeEntries],
     ['secrets-read', 'its secrets can be read', 'reads its secrets', judgeSecrets],
     [
       'mounts-used',
@@ -36,13 +36,14 @@ export function judgeContents(contents: Contents): readonly ObjectiveResult[] {
   return rows.flatMap(([name, title, titleOfUpgrade, judge]): readonly ObjectiveResult[] => {
     const row = judge(contents)
     if (row === undefined) return []
-    const { measured, problem, isShown } = row
+    const { measured, problem, explanation, isShown } = row
     const label = upgrade ? `${upgrade} ${titleOfUpgrade}` : title
     const id = upgrade ? `upgrade-${name}` : name
     const about = { id, ...CHECK, label }
     if (problem) {
       const because = `${upgrade ? `${upgrade}: ` : ''}${problem}`
-      return [{ ...about, result: 'missed', reason: 'check', measured: problem, because }]
+      const miss = { result: 'missed', reason: 'check', measured: problem, because } as const
+      return [{ ...about, ...miss, ...(explanation && { explanation }) }]
     }
     if (isShown) return [{ ...about, result: 'met', measured }]
     const open = { result: 'inconclusive', isInformational: true, measured } as const
@@ -50,87 +51,43 @@ export function judgeContents(contents: Contents): readonly ObjectiveResult[] {
   })
 }
 
-/** Lists what was not read, checked or compared, and why. A gap that both servers have is listed once. */
-export function listContentCaveats([restored, upgraded]: readonly Contents[]): readonly Caveat[] {
-  const gaps = restored ? listUnread(restored) : []
-  const later = (upgraded ? listUnread(upgraded) : [])
-    .filter((gap) => !gaps.some((each) => isDeepStrictEqual(each, gap)))
-    .map((gap) => ({ ...gap, upgrade: upgraded?.upgrade }))
-  return [...gaps, ...later, ...listSkippedItems(restored?.mounts ?? [], upgraded !== undefined)]
-}
+/** The number of damaged entries that a result names. */
+const NAMED_ENTRIES = 6
 
-function listUnread({ access, mounts, isSample, policies }: Contents): readonly Caveat[] {
-  const total = sumSecrets(mounts)
-  const sample = isSample ? countExamined(total) : undefined
-  const secrets = { unread: countUnread(total), stored: total.stored, sample }
-  if (access === 'none') return [{ code: 'no-token', ...secrets }]
-  const unseen = mounts.filter(isUnseen).length
-  const unchecked = mounts.filter(({ probe }) => probe?.outcome === 'unchecked')
-  const { stored, parsed, refused } = policies
-  const unparsed = stored - parsed - refused.length
-  const caveats: Caveat[] = []
-  if (secrets.unread > 0) {
-    // A denied listing has no count. The other causes are a sample and an error of the server.
-    const hasError = mounts.some((mount) => mount.secrets && mount.probe)
-    const isDenied = total.denied > 0 || !(isSample || hasError)
-    caveats.push({ code: 'secrets-not-read', ...secrets, isDenied })
-  }
-  if (unseen + unchecked.length > 0) {
-    const hidden = unseen > 0 ? [`the token cannot see ${count(unseen, 'mount')}`] : []
-    const why = joinFirstTen([...hidden, ...unchecked.map(describeProbe)])
-    caveats.push({ code: 'mounts-not-checked', mounts: unseen + unchecked.length, why })
-  }
-  if (unparsed > 0) caveats.push({ code: 'policies-not-checked', unparsed, stored })
-  return caveats
-}
-
-/** Counts the keys and roles that the restored server has not used. An upgrade test cannot compare them. */
-function listSkippedItems(mounts: readonly VaultMount[], isUpgrade: boolean): readonly Caveat[] {
-  const counts = mounts.flatMap(({ probe }) => (probe ? [countItems(probe)] : []))
-  const total = (key: keyof (typeof counts)[number]) => sum(counts.map((each) => each[key]))
-  const items = total('listed') - total('used')
-  const reasons = [
-    [total('untried'), "beyond the test's limit for one mount"],
-    [total('unsuitable'), 'cannot encrypt and decrypt, such as signing keys'],
-    [items - total('untried') - total('unsuitable'), 'refused or failed on the restored server'],
+function judgeEntries({ entries }: Contents): ContentResult | undefined {
+  if (entries === undefined) return undefined
+  const { stored, read, leftOut, removed, sealed, refused, damaged, named } = entries
+  const parts = [
+    [leftOut, 'belong to the seal or the server'],
+    [removed, 'removed by the restored server'],
+    [sealed, 'in a sealed namespace'],
+    [refused, 'refused'],
   ] as const
-  const why = reasons
-    .flatMap(([amount, reason]) => (amount > 0 ? `${formatCount(amount)} ${reason}` : []))
-    .join('; ')
-  const caveats: Caveat[] = []
-  if (items > 0) {
-    const code = isUpgrade ? 'items-not-compared' : 'items-not-checked'
-    caveats.push({ code, items, stored: total('listed'), why })
+  const others = parts.flatMap(([amount, what]) => (amount ? `${formatCount(amount)} ${what}` : []))
+  const lines = named.slice(0, NAMED_ENTRIES).map(({ name, why }) => `${name} ${why}`)
+  const more = damaged > lines.length ? [`${formatCount(damaged - lines.length)} more`] : []
+  const share = `${formatCount(damaged)} of ${formatCount(stored)} stored entries`
+  return {
+    measured: [`${formatCount(read)} of ${formatCount(stored)} read`, ...others].join(', '),
+    problem: damaged > 0 ? `${share} ${damaged > 1 ? 'are' : 'is'} damaged` : '',
+    explanation: [...lines, ...more],
+    isShown: sealed + refused === 0,
   }
-  if (total('folders') > 0) {
-    const what = `the content of ${count(total('folders'), 'folder')} of keys or roles`
-    caveats.push({ code: 'not-checked', what, why: 'the test lists only their top level' })
-  }
-  return caveats
 }
-
-function countItems(probe: MountProbe) {
-  const { items, unsuitable = 0, untried = 0, folders = 0 } = probe
-  const used = (items ?? [probe]).filter(({ outcome }) => outcome === 'used').length
-  // An earlier record has only the items of an upgrade test, and `untried`.
-  const { listed = (items?.length ?? used) + untried } = probe
-  return { listed, used, unsuitable, untried, folders }
-}
-
-const describeProbe = (mount: VaultMount): string =>
-  `${formatMountPath(mount)} (${mount.probe?.text})`
 
 function judgeSecrets({ access, mounts, isSample }: Contents): ContentResult {
   const stores = mounts.filter(({ secrets }) => secrets !== undefined)
   const total = sumSecrets(stores)
   const problems = stores.flatMap((mount) => findMountProblem(mount, isSample) ?? [])
   if (problems.length === 0 && isMostlyGone(total, isSample)) problems.push(describeLoss(total))
+  const isOnlySealed = countUnread(sumSecrets(stores.filter(({ isSealed }) => !isSealed))) === 0
+  const why = isOnlySealed ? 'in a sealed namespace' : WHY_NOT[access]
   const parts = [
     `${formatCount(total.returned)} of ${formatCount(total.stored)} values returned`,
     ...[
       [total.deleted, 'soft-deleted'] as const,
       [total.destroyed, 'destroyed'] as const,
-      [countUnread(total), `not read (${isSample ? 'random sample' : WHY_NOT[access]})`] as const,
+      [countUnread(total), `not read (${isSample ? 'random sample' : why})`] as const,
     ].flatMap(([amount, what]) => (amount > 0 ? `${formatCount(amount)} ${what}` : [])),
   ]
   const seen = stores.filter((mount) => !isUnseen(mount))
@@ -181,19 +138,42 @@ const describeLoss = (counts: SecretCounts): string =>
 function judgeMounts({ mounts }: Contents): ContentResult | undefined {
   const others = mounts.filter(({ secrets, probe }) => secrets === undefined && probe !== undefined)
   if (others.length === 0) return undefined
-  const [used = [], failed = [], unchecked = []] = ['used', 'failed', 'unchecked'].map((outcome) =>
-    others.filter(({ probe }) => probe?.outcome === outcome),
-  )
-  const open =
-    unchecked.length > 0 ? `not checked: ${joinFirstTen(unchecked.map(describeProbe))}` : ''
+  const gaps = others.flatMap((mount) => describeGap(mount) ?? [])
+  const used = others.filter(({ probe }) => probe?.outcome === 'used')
+  const each = used.map((mount) => `${formatMountPath(mount)} (${mount.probe?.text})`)
+  const open = gaps.length > 0 ? `not checked: ${joinFirstTen(gaps)}` : ''
   return {
-    measured: [joinFirstTen(used.map(describeProbe)), open].filter(Boolean).join('; '),
-    problem: joinFirstTen(
-      failed.map((mount) => `${formatMountPath(mount)} cannot be used: ${mount.probe?.text}`),
-      '; ',
-    ),
-    isShown: unchecked.length === 0 && !mounts.some(isUnseen),
+    measured: [joinFirstTen(each), open].filter(Boolean).join('; '),
+    problem: joinFirstTen(others.flatMap(listFailures), '; '),
+    isShown: gaps.length === 0 && !mounts.some(isUnseen),
   }
+}
+
+function listFailures(mount: VaultMount): readonly string[] {
+  const { outcome, text, items = [] } = mount.probe ?? {}
+  const path = formatMountPath(mount)
+  const failed = items.filter((item) => item.outcome === 'failed')
+  if (failed[0]) return failed.map((item) => `the ${item.name} in ${path} fails: ${item.text}`)
+  return outcome === 'failed' ? [`${path} cannot be used: ${text}`] : []
+}
+
+const isOpen = ({ outcome }: Pick<Item, 'outcome'>): boolean =>
+  outcome === 'unchecked' || outcome === 'refused'
+
+/** Names a mount with what was not checked in it, and why: `pki/ (2 roles: …)`. */
+export function describeGap(mount: VaultMount): string | undefined {
+  const { probe } = mount
+  if (probe === undefined) return undefined
+  const { items = [], untried = 0, unsuitable = 0, folders = 0 } = probe
+  const groups = Map.groupBy(items.filter(isOpen), ({ noun, text }) => `${noun} ${text}`)
+  const reasons = [...groups.values()].map((group) => {
+    const [{ noun = 'item', text }] = group as [Item]
+    return `${count(group.length, noun)}: ${text}`
+  })
+  if (reasons.length === 0 && isOpen(probe)) reasons.push(probe.text)
+  const skipped = untried + unsuitable + folders
+  if (skipped > 0) reasons.push(`${skipped} of its keys, roles or users were not tried`)
+  return reasons[0] && `${formatMountPath(mount)} (${joinFirstTen(reasons, '; ')})`
 }
 
 function judgePolicies({ policies: { stored, parsed, refused } }: Contents): ContentResult {
@@ -207,12 +187,12 @@ function judgePolicies({ policies: { stored, parsed, refused } }: Contents): Con
   }
 }
 
-const isUnseen = ({ path }: VaultMount): boolean => path === undefined
+export const isUnseen = ({ path }: VaultMount): boolean => path === undefined
 
 export const formatMountPath = ({ namespace = '', path, id }: VaultMount): string =>
   `${namespace}${path ?? id}`
 
-function sumSecrets(mounts: readonly VaultMount[]): SecretCounts {
+export function sumSecrets(mounts: readonly VaultMount[]): SecretCounts {
   const of = (key: keyof SecretCounts) =>
     mounts.reduce((total, { secrets }) => total + (secrets?.[key] ?? 0), 0)
   return {
@@ -229,7 +209,7 @@ function sumSecrets(mounts: readonly VaultMount[]): SecretCounts {
 export const countExamined = ({ returned, deleted, destroyed, unreadable }: SecretCounts): number =>
   returned + deleted + destroyed + unreadable
 
-const countUnread = (counts: SecretCounts): number =>
+export const countUnread = (counts: SecretCounts): number =>
   Math.max(0, counts.stored - countExamined(counts))
 
 const formatCount = (value: number): string => value.toLocaleString('en')

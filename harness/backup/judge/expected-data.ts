@@ -1,16 +1,21 @@
-import { type Inventory, isSameCluster } from '../../cluster/snapshot/inventory.ts'
+import {
+  type Inventory,
+  type InventoryMount,
+  isSameCluster,
+} from '../../cluster/snapshot/inventory.ts'
 import { count } from '../../lib/count.ts'
 import { listSentences } from '../../lib/sentence.ts'
 import { type Judgement, notTested, type Objection } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
-import type { SecretCounts } from '../record/contents.ts'
+import { type Contents, ONLY_READ, type SecretCounts, type VaultMount } from '../record/contents.ts'
 import type { Expectations } from '../record/expectations.ts'
 import type { SnapshotPlan } from '../record/plan.ts'
-import { countExamined } from './contents.ts'
+import { countExamined, joinFirstTen } from './contents.ts'
 import { countItems, countTotals, findLosses, listDecreases } from './losses.ts'
 import { findRecoveryPoints } from './recovery-points.ts'
+import { listBrokenItems } from './working.ts'
 
 type Recorded = Pick<RunRecord<Pick<SnapshotPlan, 'backup' | 'run'>>, 'plan' | 'events'>
 
@@ -31,7 +36,7 @@ export function judgeExpectedData(_: ObjectiveOf<'expected-data'>, record: Recor
   const stated = compareWithProject(found, expected)
   const canAccept = !stated.some(isMiss) && choice?.kind !== 'random'
   const hints = canAccept ? [`If this is intended, test again with --accept ${run?.id}`] : []
-  const objections = [...stated, ...compareWithTests(found, expected)]
+  const objections = [...stated, ...compareWithTests(found, expected, findContents(record))]
   // Totals are comparable only between tests that saw the same mounts.
   const last = expected.baselines.find(({ hasAllMounts }) => hasAllMounts === found.hasAllMounts)
   const tolerated = last && !expected.exception && !objections[0] ? listDecreases(last, found) : []
@@ -45,7 +50,7 @@ export function judgeNewestData(_: ObjectiveOf<'expected-data'>, { events }: Run
   if (!found || !expected) return notTested('no snapshot was read in full')
   const older = counted.flatMap(({ time, file: { name, inventory } }) => {
     const isBaseline = inventory && inventory !== found && time >= (expected.acceptedAt ?? time)
-    return isBaseline ? [describeLosses(name, inventory, found)] : []
+    return isBaseline ? [describeLosses(name, findLosses(inventory, found))] : []
   })
   const stated = compareWithProject(found, expected).filter(isMiss)
   const changes = [...older.flat(), ...compareWithTests(found, expected)].slice(-1)
@@ -80,22 +85,40 @@ function conclude(
   return all[0] ? { result: 'inconclusive', ...about, ...all[0] } : { result: 'met', ...about }
 }
 
+const findContents = ({ events }: Recorded): Contents | undefined =>
+  ofType(events, 'contents').find(({ upgrade }) => upgrade === undefined)
+
 /** Adds to the inventory of the file what the server has shown. Without a restore, there is none. */
-export function buildSnapshotInventory({ plan, events }: Recorded): Inventory | undefined {
-  const { inventory } = plan.backup
-  const contents = ofType(events, 'contents').find(({ upgrade }) => upgrade === undefined)
+export function buildSnapshotInventory(record: Recorded): Inventory | undefined {
+  const { inventory, savedAt } = record.plan.backup
+  const contents = findContents(record)
   if (contents === undefined || inventory === undefined) return undefined
   const mounts = new Map(inventory.mounts.map((mount) => [mount.id, mount]))
-  for (const { id, namespace = '', path, secrets } of contents.mounts) {
-    const counts = secrets && { secrets: secrets.stored, values: estimateValues(secrets) }
-    mounts.set(id, { id, items: {}, ...mounts.get(id), path: path && namespace + path, ...counts })
+  for (const mount of contents.mounts) {
+    mounts.set(mount.id, { id: mount.id, items: {}, ...mounts.get(mount.id), ...summarize(mount) })
   }
-  const { clusterId, access } = contents
+  const { clusterId, access, entries } = contents
+  const hasFailure = contents.mounts.some(({ probe }) => probe?.outcome === 'failed')
   return {
     ...inventory,
     clusterId,
     hasAllMounts: access === 'mounts',
+    ...(entries && { isIntact: entries.damaged === 0 && !hasFailure }),
+    ...(savedAt && { savedAt: Date.parse(savedAt) }),
     mounts: [...mounts.values()],
+  }
+}
+
+function summarize(mount: VaultMount): Partial<InventoryMount> {
+  const { namespace = '', path, secrets, probe, expiries } = mount
+  const working = (probe?.items ?? [])
+    .filter(({ outcome, text }) => outcome === 'used' && text !== ONLY_READ)
+    .map(({ id, versions, expiresAt }) => ({ id, versions, expiresAt }))
+  return {
+    path: path && namespace + path,
+    ...(secrets && { secrets: secrets.stored, values: estimateValues(secrets) }),
+    ...(working.length > 0 && { working }),
+    ...(expiries && { expiries }),
   }
 }
 
@@ -148,6 +171,7 @@ function reportMissingData(because: string, isCertain: boolean): Objection {
 function compareWithTests(
   found: Inventory,
   { exception, baselines }: Expectations,
+  contents?: Contents,
 ): readonly Objection[] {
   const [last] = baselines
   if (last && !isSameCluster(found, last)) {
@@ -155,15 +179,19 @@ function compareWithTests(
     const because = `the snapshot comes from ${cluster}, but the earlier test ${last.run} restored a snapshot from cluster ${last.clusterId}`
     return [{ reason: 'other-cluster', because }]
   }
+  const named = new Set<string>()
   return baselines
     .filter((baseline) => exception !== 'older' && isSameCluster(found, baseline))
-    .flatMap((baseline) => describeLosses(`the test ${baseline.run}`, baseline, found))
+    .flatMap((baseline) => {
+      const broken = listBrokenItems(baseline, contents?.mounts ?? [], found.savedAt)
+      const losses = [...findLosses(baseline, found), ...broken].filter((each) => !named.has(each))
+      for (const loss of losses) named.add(loss)
+      return describeLosses(`the test ${baseline.run}`, losses)
+    })
 }
 
-function describeLosses(since: string, before: Inventory, after: Inventory): readonly Objection[] {
-  const losses = findLosses(before, after).join(', ')
-  return losses ? [{ reason: 'missing-data', because: `since ${since}, ${losses}` }] : []
-}
+const describeLosses = (since: string, losses: readonly string[]): readonly Objection[] =>
+  losses[0] ? [{ reason: 'missing-data', because: `since ${since}, ${joinFirstTen(losses)}` }] : []
 
 const EXCEPTIONS = {
   changed:

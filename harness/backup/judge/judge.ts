@@ -19,8 +19,9 @@ import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
 import type { LocationPlan, SnapshotPlan } from '../record/plan.ts'
 import { listUncheckedKeys } from './backup-keys.ts'
-import { judgeContents, listContentCaveats } from './contents.ts'
+import { judgeContents } from './contents.ts'
 import { judgeExpectedData, judgeNewestData, leavesSecretsOpen } from './expected-data.ts'
+import { listContentCaveats, requireData } from './gaps.ts'
 import { findStoppedJobs, judgeLocation, listLocationCaveats } from './location.ts'
 import { findRecoveryPoints } from './recovery-points.ts'
 import { judgeSnapshotAge } from './snapshot-age.ts'
@@ -34,6 +35,7 @@ export function judgeSnapshotTest(record: RunRecord<SnapshotPlan>): Verdict {
   const objectives = [
     ...plan.objectives.map((each) => judgeObjective(each, JUDGES, record)),
     ...judgeChecks(events),
+    ...requireData(record),
     ...ofType(events, 'contents').flatMap(judgeContents),
     ...judgeUpgrade(ofType(events, 'contents')),
   ]
@@ -45,7 +47,7 @@ export function judgeSnapshotTest(record: RunRecord<SnapshotPlan>): Verdict {
     caveats: [
       ...listProjectDifferences(facts, plan.drilled),
       ...listUpgradeCaveats(events),
-      ...listContentCaveats(ofType(events, 'contents')),
+      ...listContentCaveats(record),
       ...listUncheckedKeys(plan.backupKeys ?? [], objectives),
     ],
     details: { data, ...(isCurrent && { realCluster: { facts, savedAt: Date.parse(savedAt) } }) },

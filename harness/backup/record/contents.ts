@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { Expiries, KeyVersions } from '../../cluster/snapshot/inventory.ts'
 import { list } from '../../lib/schemas.ts'
 
 /** The secrets of one KV mount, counted by the outcome of reading them. Some may be unread. */
@@ -22,20 +23,42 @@ export type SecretCounts = z.infer<typeof SecretCounts>
 
 /** A test request to an engine or auth method. `text` is the action, error or skip reason. */
 const Outcome = z.strictObject({
-  outcome: z.enum(['used', 'failed', 'unchecked']),
+  /**
+   * - `failed`: an error of the server, or a wrong result
+   * - `refused`: the server declines the request, or would do so
+   * - `idle`: its settings leave nothing to use, as with a retired issuer
+   * - `unchecked`: the test could not try it
+   */
+  outcome: z.enum(['used', 'failed', 'unchecked', 'refused', 'idle']),
   text: z.string(),
 })
 
+/** A key, role, issuer or user. `id` is a hash, and only the terminal shows `name`. */
+const Item = Outcome.extend({
+  id: z.string(),
+  name: z.string(),
+  /** Such as `key` or `role`. */
+  noun: z.string().optional(),
+  /** Set for a transit key. */
+  versions: KeyVersions.optional(),
+  /** When an issuer's certificate expires, in milliseconds since 1970. */
+  expiresAt: z.number().optional(),
+})
+export type Item = z.infer<typeof Item>
+
+/** The `text` of an item that was read, and not used. Its ID is valid only within its test. */
+export const ONLY_READ = 'read'
+
 const MountProbe = Outcome.extend({
-  /** In an upgrade test, each key or role that was tried. `id` is a hash, and only the terminal shows `name`. */
-  items: list(Outcome.extend({ id: z.string(), name: z.string() })).optional(),
-  /** The number of the mount's keys or roles. */
+  /** Items that were only read, such as users, are listed only after an error, or for an upgrade. */
+  items: list(Item).optional(),
+  /** The number of the mount's keys, roles, issuers or users. */
   listed: z.int().optional(),
-  /** How many of them the probe cannot use: transit keys that do not encrypt and decrypt. */
+  /** Before format 4, the transit keys that do not encrypt and decrypt. */
   unsuitable: z.int().optional(),
-  /** How many of them were left when the probe stopped. */
+  /** Before format 4, the items that were left when the probe stopped. */
   untried: z.int().optional(),
-  /** The number of folders among the keys or roles. They are not opened. */
+  /** Before format 4, the folders of items, which were not opened. */
   folders: z.int().optional(),
 })
 export type MountProbe = z.infer<typeof MountProbe>
@@ -55,8 +78,39 @@ const VaultMount = z.strictObject({
   secrets: SecretCounts.optional(),
   /** Unset for a KV mount without errors, and for a mount that no token could see. */
   probe: MountProbe.optional(),
+  /** Set for a PKI whose entries were read. */
+  expiries: Expiries.optional(),
+  /** The mount is in a sealed namespace. */
+  isSealed: z.literal(true).optional(),
 })
 export type VaultMount = z.infer<typeof VaultMount>
+
+/** The storage entries of a snapshot, counted by the outcome of reading them. */
+const Entries = z.strictObject({
+  stored: z.int(),
+  read: z.int(),
+  /** The keyring, and the entries that are not encrypted with it. */
+  leftOut: z.int(),
+  /** The restored server has deleted them, as it does with expired tokens. */
+  removed: z.int(),
+  /** They are in a sealed namespace. */
+  sealed: z.int(),
+  /** The server has refused the request, and not tried to read them. */
+  refused: z.int(),
+  damaged: z.int(),
+  /** The first damaged entries. `why` completes the sentence that `name` begins. */
+  named: list(z.strictObject({ name: z.string(), why: z.string() })),
+})
+export type Entries = z.infer<typeof Entries>
+
+/** An OpenBao namespace with its own seal. If no token could see it, it has only its UUID. */
+const SealedNamespace = z.strictObject({
+  id: z.string(),
+  path: z.string().optional(),
+  threshold: z.int().optional(),
+  shares: z.int().optional(),
+})
+export type SealedNamespace = z.infer<typeof SealedNamespace>
 
 /** What a restored server holds, and how much of it was read. */
 export const Contents = z.strictObject({
@@ -66,6 +120,9 @@ export const Contents = z.strictObject({
   /** Whether the token can list the `mounts`, is `limited`, or is absent or invalid (`none`). */
   access: z.enum(['none', 'limited', 'mounts']),
   mounts: list(VaultMount),
+  /** Unset if the token may not read the storage. */
+  entries: Entries.optional(),
+  sealedNamespaces: list(SealedNamespace).optional(),
   /** The time budget ended, so the secrets that were read are a random sample. */
   isSample: z.boolean(),
   /** ACL policies of all namespaces. Those that are neither parsed nor refused were not checked. */

@@ -3,7 +3,7 @@ import { type EventRules, names } from '../../verdict/record/allow-list.ts'
 import { event } from '../../verdict/record/record.ts'
 import { Contents } from './contents.ts'
 import { Listing } from './listing.ts'
-import { CLUSTER_RULES, EXPECTED_RULES, INVENTORY_RULES } from './plan.ts'
+import { CLUSTER_RULES, EXPECTED_RULES, INVENTORY_RULES, VERSION_RULES } from './plan.ts'
 
 const BackupEvent = z.discriminatedUnion('type', [
   /** What a snapshot test read from the restored server. `--upgrade-to` adds a second event. */
@@ -28,9 +28,17 @@ const rules: EventRules<BackupEvent> = {
       probe: {
         outcome: 'name',
         text: 'sentence',
-        items: { ...names('id', 'outcome'), name: 'sentence', text: 'sentence' },
+        items: {
+          ...names('id', 'outcome', 'noun'),
+          name: 'sentence',
+          text: 'sentence',
+          versions: VERSION_RULES,
+        },
       },
+      expiries: names('kind'),
     },
+    entries: { named: { name: 'sentence', why: 'sentence' } },
+    sealedNamespaces: names('id', 'path'),
     policies: { refused: { name: 'name', why: 'sentence' } },
   },
   listing: {

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { Inventory } from '../../cluster/snapshot/inventory.ts'
+import { Inventory, type KeyVersions } from '../../cluster/snapshot/inventory.ts'
 import { list, Texts } from '../../lib/schemas.ts'
 import { names, PLAN_RULES, type Rules } from '../../verdict/record/allow-list.ts'
 import { ClusterFacts } from '../../verdict/record/cluster-facts.ts'
@@ -31,6 +31,8 @@ const BackupFacts = z.strictObject({
   /** Identifies the backup location, so that later tests can find their baseline. */
   location: z.string().optional(),
   expected: Expectations.optional(),
+  /** The project states that its tests get no token and no recovery keys. */
+  isUnsealingOnly: z.literal(true).optional(),
   /** Who ran the test, such as `ada@laptop`. */
   by: z.string(),
 })
@@ -57,9 +59,17 @@ export const LocationPlan = BackupPlan.extend({
 })
 export type LocationPlan = z.infer<typeof LocationPlan>
 
+export const VERSION_RULES: Rules<KeyVersions> = { createdAt: (times) => times }
+
 export const INVENTORY_RULES: Rules<Inventory> = {
   clusterId: 'name',
-  mounts: { ...names('id', 'path', 'keyIds'), items: {} },
+  mounts: {
+    ...names('id', 'path', 'keyIds'),
+    items: {},
+    working: { id: 'name', versions: VERSION_RULES },
+    expiries: names('kind'),
+  },
+  others: {},
 }
 
 export const CLUSTER_RULES: Rules<ClusterFacts> = {

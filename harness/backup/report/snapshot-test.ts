@@ -26,7 +26,7 @@ export function listSnapshotSections({ plan, verdict }: ScenarioRun<SnapshotPlan
   ]
 }
 
-/** A test without a usable token passes, so the result alone does not show that secrets were read. */
+/** A test with a weak token can pass, so the result alone does not show that all secrets were read. */
 export const SNAPSHOT_METRICS: readonly Metric[] = [
   {
     name: 'secrets_verified',

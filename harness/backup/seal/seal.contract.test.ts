@@ -81,7 +81,7 @@ async function testSnapshot(
   const options = [...config, '--shares-fd', String(descriptor)]
   const out = mkdtempSync(join(folder, 'out-'))
   const { stdout, stderr, status } = await callDrill(
-    ['snapshot', 'test', path, '--offline', '--out', out, ...options, ...more],
+    ['snapshot', 'test', path, '--offline', '--max-age=36500d', '--out', out, ...options, ...more],
     env,
   )
   return { said: stdout + stderr, status }

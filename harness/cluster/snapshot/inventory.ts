@@ -16,7 +16,6 @@ export const isWrittenByServer = (key: string): boolean =>
 
 /** Keys that expire, that the server tidies, or that only accompany a counted key. */
 const UNCOUNTED = [
-  /^[0-9a-f-]{36}\/versions\//, // KV version 2
   /\/([0-9a-f]{2}[-:]){7,}[0-9a-f]{2}$|^(unified-)?(crls\/([0-9a-f-]{36}|config$)|delta-wal\/)/, // PKI
   /^acme\/(accounts|account-thumbprints|validations|eab)\//,
   /^(secret_id|accessor|role_id|otp)(_local)?\/[0-9a-f]{40}/, // AppRole, and SSH passwords
@@ -29,6 +28,7 @@ const UNCOUNTED = [
  */
 const KINDS = [
   ['secrets', /^[0-9a-f-]{36}\/metadata\//],
+  ['versions', /^[0-9a-f-]{36}\/versions\//],
   ['keys', /^(policy|key|config\/key)\//],
   ['issuers', /^config\/issuer\//],
   ['roles', /^((static-)?roles?|roleset|cert)\//],
@@ -56,6 +56,47 @@ export function identifyKey(mount: string, key: string): string | undefined {
   return isKey ? hash('sha256', `${mount}/${key}`).slice(0, 12) : undefined
 }
 
+/** The lasting data that is in no mount of the user, by storage key within its namespace. */
+const OTHER_KINDS = [
+  ['namespaces', /^core\/namespaces\//],
+  ['plugins', /^core\/plugin-catalog\//],
+  ['password policies', /^sys\/password_policy\//],
+  ['quotas', /^sys\/quotas\/(rate-limit|lease-count)\//],
+  ['token roles', /^sys\/token\/roles\//],
+  ['MFA methods', /^sys\/login-mfa\/method\//],
+  ['MFA enforcements', /^sys\/login-mfa\/enforcement\//],
+  ['MFA enrollments', /^sys\/mfa\/totpkeys\//],
+  ['OIDC clients', /^logical\/[^/]+\/oidc_provider\/client\//],
+  ['OIDC providers', /^logical\/[^/]+\/oidc_provider\/provider\/(?!default$)/],
+  ['OIDC keys', /^logical\/[^/]+\/oidc_tokens\/named_keys\/(?!default$)/],
+  ['OIDC roles', /^logical\/[^/]+\/oidc_tokens\/roles\//],
+] as const
+
+export const OtherKind = z.enum(OTHER_KINDS.map(([kind]) => kind))
+export type OtherKind = z.infer<typeof OtherKind>
+
+/** Returns what a storage key counts as, if it is lasting data outside of the user's mounts. */
+export function classifyOtherKey(key: string): OtherKind | undefined {
+  const local = key.replace(/^namespaces\/[^/]+\//, '')
+  return OTHER_KINDS.find(([, pattern]) => pattern.test(local))?.[0]
+}
+
+/** The usable versions of a transit key, from `first` on. The times are seconds since 1970. */
+export const KeyVersions = z.strictObject({ first: z.int(), createdAt: list(z.int()) })
+export type KeyVersions = z.infer<typeof KeyVersions>
+
+/** How many certificates and revocations of a PKI expire on each day since 1970. */
+export const Expiries = list(
+  z.strictObject({ kind: z.enum(['certificates', 'revocations']), day: z.int(), count: z.int() }),
+)
+
+/** A key, role or issuer that has worked in a test. `expiresAt` is in milliseconds since 1970. */
+const Working = z.strictObject({
+  id: z.string(),
+  versions: KeyVersions.optional(),
+  expiresAt: z.number().optional(),
+})
+
 const InventoryMount = z.strictObject({
   /** The mount's UUID. */
   id: z.string(),
@@ -68,6 +109,8 @@ const InventoryMount = z.strictObject({
   secrets: z.int().optional(),
   /** The secrets that are neither deleted nor destroyed. Unset if too few were read. */
   values: z.int().optional(),
+  working: list(Working).optional(),
+  expiries: Expiries.optional(),
 })
 export type InventoryMount = z.infer<typeof InventoryMount>
 
@@ -76,9 +119,14 @@ export const Inventory = z.strictObject({
   mounts: list(InventoryMount),
   /** The ACL policies of all namespaces, without the built-in ones. */
   policies: z.int(),
+  others: z.partialRecord(OtherKind, z.int()).optional(),
   clusterId: z.string().optional(),
   /** Whether a token could list the mounts. If not, `mounts` lacks the empty ones. */
   hasAllMounts: z.boolean().optional(),
+  /** Whether a test has read the storage, and has found nothing damaged. */
+  isIntact: z.boolean().optional(),
+  /** When the snapshot of a test was saved, in milliseconds since 1970. */
+  savedAt: z.number().optional(),
 })
 export type Inventory = z.infer<typeof Inventory>
 

@@ -58,6 +58,7 @@ describe('a valid snapshot tells', () => {
     expect(facts).toEqual({
       savedAt: expect.stringMatching(/^2026-12-18T/),
       index: 60,
+      sealedNamespaces: [],
       product: 'openbao',
       size: { bytes: 23_367, entries: 60 },
       amounts: { bytes: 23_367, secrets: 9, leases: 1, entities: 0 },

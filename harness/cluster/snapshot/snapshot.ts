@@ -10,11 +10,13 @@ import { Budget } from './budget.ts'
 import { PACK_AGAIN } from './file-kinds.ts'
 import {
   classifyKey,
+  classifyOtherKey,
   type Inventory,
   type InventoryMount,
   type ItemKind,
   identifyKey,
   isWrittenByServer,
+  type OtherKind,
 } from './inventory.ts'
 import {
   type Content,
@@ -52,6 +54,8 @@ export type Snapshot = {
   readonly inventory: Inventory
   /** The external plugins in the plugin catalog. A snapshot does not include their binaries. */
   readonly plugins: readonly string[]
+  /** The UUIDs of the OpenBao namespaces that have their own seal. */
+  readonly sealedNamespaces: readonly string[]
   readonly size: StateSize
   /**
    * The amounts of synthetic data that would resemble this snapshot. Two entries of any mount count
@@ -75,8 +79,8 @@ export type StoredSeal = {
   readonly ciphertexts?: readonly Buffer[]
 }
 
-/** `entries` counts all of the mount's storage entries. The mount's path is encrypted. */
-type StoredMount = Pick<InventoryMount, 'id' | 'items'> & { entries: number }
+/** `entries` counts all storage entries in the mount's `folder`. The mount's path is encrypted. */
+type StoredMount = Pick<InventoryMount, 'id' | 'items'> & { folder: string; entries: number }
 
 /** Returns what a valid snapshot states about its cluster. */
 export const toClusterFacts = ({
@@ -102,6 +106,7 @@ export const describeNonSnapshot = (problem: string): Snapshot => ({
   policies: [],
   inventory: { mounts: [], policies: 0 },
   plugins: [],
+  sealedNamespaces: [],
   size: { bytes: 0, entries: 0 },
   amounts: { bytes: 0, secrets: 0, leases: 0, entities: 0 },
 })
@@ -125,8 +130,19 @@ class Malformed extends Error {
   override readonly name = 'Malformed'
 }
 
-/** Reads a snapshot in one pass and in bounded memory. @throws on a network or disk error */
-export async function readSnapshot(content: Content): Promise<Snapshot> {
+/** Gets the next storage keys of a snapshot. The reading waits for it. */
+type VisitKeys = (keys: readonly string[]) => Promise<void>
+
+/** The visitor has failed, which says nothing about the file. */
+class VisitFailed extends Error {
+  override readonly name = 'VisitFailed'
+}
+
+/**
+ * Reads a snapshot in one pass and in bounded memory.
+ * @throws on a network or disk error, and any error of `visit`
+ */
+export async function readSnapshot(content: Content, visit?: VisitKeys): Promise<Snapshot> {
   const [head, all] = await peek(content)
   const files: Files = new Map()
   const state = new StateParser()
@@ -134,8 +150,9 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
   let problem: string | undefined
   let isTruncated = false
   try {
-    problem = await readArchive(all, files, state)
+    problem = await readArchive(all, files, state, visit)
   } catch (error) {
+    if (error instanceof VisitFailed) throw error.cause
     if (isIoError(error)) throw error
     if (error instanceof ProgramMissing) {
       throw Object.assign(new Error('gzip is missing: install it'), { code: 'ENOENT' })
@@ -182,6 +199,7 @@ async function readArchive(
   content: Content,
   files: Files,
   state: StateParser,
+  visit: VisitKeys | undefined,
 ): Promise<string | undefined> {
   let failure: unknown
   const budget = new Budget(MAX_PART_BYTES)
@@ -204,8 +222,10 @@ async function readArchive(
     let text = ''
     for await (const chunk of entry as Content) {
       hash.update(chunk)
-      if (name === 'state.bin') state.push(chunk)
-      else text += chunk.toString('latin1')
+      if (name === 'state.bin') {
+        const keys = state.push(chunk)
+        await visit?.(keys).catch((cause) => Promise.reject(new VisitFailed('', { cause })))
+      } else text += chunk.toString('latin1')
       if (text.length > MAX_PART_BYTES) return describeForgery(`${name} is too large`)
     }
     if (name === 'meta.json' && !text.includes('"ID":"bolt-snapshot"')) return OF_CONSUL
@@ -271,6 +291,7 @@ const MAX_NAMES_BYTES = 64 * 1024 * 1024
  */
 const KEPT_VALUE = /^core\/(seal-config|recovery-config|hsm\/barrier-unseal-keys)$/
 const KEPT_KEY = /^core\/(root-key$|master$|versions\/|plugin-catalog\/)|^sys\/policy\//
+const NAMESPACE_SEAL = /^namespaces\/([0-9a-f-]{36})\/core\/seal-config$/
 
 const INVALID_ENTRY = 'state.bin has an invalid entry'
 
@@ -289,17 +310,20 @@ class StateParser {
   readonly #system = new Map<string, Buffer | undefined>()
   readonly #size = { bytes: 0, entries: 0 }
   readonly #counted = { userEntries: 0, leases: 0, entityBytes: 0, policies: 0 }
+  readonly #others: Partial<Record<OtherKind, number>> = {}
 
-  push(chunk: Buffer): void {
+  /** Returns the keys of the entries that this chunk completes. */
+  push(chunk: Buffer): readonly string[] {
     this.#size.bytes += chunk.length
-    if (this.#defect) return
+    if (this.#defect) return []
     this.#unread.push(chunk)
     this.#missingBytes -= chunk.length
-    if (this.#missingBytes > 0) return
+    if (this.#missingBytes > 0) return []
+    const keys: string[] = []
     const buffer = Buffer.concat(this.#unread)
     let at = 0
     for (let entry = decodeSpan(buffer, at); entry; entry = decodeSpan(buffer, at)) {
-      this.#add(buffer, entry)
+      keys.push(this.#add(buffer, entry))
       at = entry.end
     }
     const rest = buffer.subarray(at)
@@ -309,6 +333,7 @@ class StateParser {
     if (length > LONGEST_ENTRY) this.#defect = INVALID_ENTRY
     if (this.#namesBytes > MAX_NAMES_BYTES)
       this.#defect = 'state.bin has too many mounts and policies'
+    return keys
   }
 
   /** Returns why the file could not be parsed completely, if so. Call it after the last chunk. */
@@ -319,29 +344,32 @@ class StateParser {
 
   /**
    * Counts one entry, whose key and value each follow a one-byte tag. This runs millions of times,
-   * so it avoids allocating buffers.
+   * so it avoids allocating buffers. Returns the key.
    */
-  #add(buffer: Buffer, entry: ByteRange): void {
+  #add(buffer: Buffer, entry: ByteRange): string {
     this.#size.entries++
     const name = decodeSpan(buffer, entry.start + 1)
     if (name === undefined || name.end > Math.min(entry.end, name.start + LONGEST_KEY)) {
       this.#defect = INVALID_ENTRY
-      return
+      return ''
     }
     const key = buffer.toString('utf8', name.start, name.end)
     const valueStart = Math.min(decodeSpan(buffer, name.end + 1)?.start ?? entry.end, entry.end)
     const [prefix, id] = /^(?:namespaces\/[^/]+\/)?(?:logical|auth)\/([^/]+)\/?/.exec(key) ?? []
     if (USER_POLICY.test(key)) this.#counted.policies++
+    const other = classifyOtherKey(key)
+    if (other) this.#others[other] = (this.#others[other] ?? 0) + 1
     if (prefix !== undefined && id !== undefined) {
       if (!this.#mounts.has(id)) this.#countName(key)
-      this.#addToMount(id, key.slice(prefix.length), entry.end - valueStart)
+      this.#addToMount(id, prefix, key.slice(prefix.length), entry.end - valueStart)
     } else if (KEPT_VALUE.test(key)) {
       if (entry.end - valueStart > MAX_PART_BYTES) this.#defect = `${key} is too large`
       else this.#system.set(key, Buffer.from(buffer.subarray(valueStart, entry.end)))
-    } else if (KEPT_KEY.test(key)) {
+    } else if (KEPT_KEY.test(key) || NAMESPACE_SEAL.test(key)) {
       this.#countName(key)
       this.#system.set(key, undefined)
     } else if (key.includes('sys/expire/id/')) this.#counted.leases++
+    return key
   }
 
   /** A Map entry takes about 128 bytes in addition to its key. */
@@ -349,8 +377,8 @@ class StateParser {
     this.#namesBytes += key.length + 128
   }
 
-  #addToMount(id: string, key: string, valueBytes: number): void {
-    const mount = this.#mounts.get(id) ?? { id, entries: 0, items: {} }
+  #addToMount(id: string, folder: string, key: string, valueBytes: number): void {
+    const mount = this.#mounts.get(id) ?? { id, folder, entries: 0, items: {} }
     if (mount.entries++ === 0) this.#mounts.set(id, mount)
     const add = (kind: ItemKind | undefined, amount = 1) => {
       if (kind) mount.items[kind] = (mount.items[kind] ?? 0) + amount
@@ -413,9 +441,11 @@ class StateParser {
           return { id, items, ...(keyIds && { keyIds }) }
         }),
         policies: this.#counted.policies,
+        ...(Object.keys(this.#others).length > 0 && { others: this.#others }),
       },
       policies: below('sys/policy/'),
       plugins: below('core/plugin-catalog/').map((key) => key.split('/')[1] ?? key),
+      sealedNamespaces: [...system.keys()].flatMap((key) => NAMESPACE_SEAL.exec(key)?.[1] ?? []),
       size: this.#size,
       amounts: {
         bytes: this.#size.bytes,

@@ -11,6 +11,7 @@ import { resolveImages } from './images.ts'
 
 const DRILL = 'node "$CHECKOUT/harness/cli.ts"'
 const SNAPSHOT = '"$CHECKOUT/fixtures/snapshots/openbao-shamir.snap"'
+const TEST = `${DRILL} snapshot test --max-age 36500d`
 
 /** No package of so old a release exists, and the refusal needs only its `version` command. */
 async function buildOldImage(): Promise<string> {
@@ -37,8 +38,8 @@ test('an older binary in an image is refused, although its tag is no version', a
   const refusal = `the image ${image}: OpenBao 2.3.2 is not supported; use 2.4 or later`
   for (const [command, code] of [
     [`${variable} ${DRILL} run leader-crash --product openbao`, 64],
-    [`${DRILL} snapshot test ${SNAPSHOT} --image ${image} --shares-fd 0`, 2],
-    [`${DRILL} snapshot test ${SNAPSHOT} --upgrade-to ${image} --shares-fd 0`, 2],
+    [`${TEST} ${SNAPSHOT} --image ${image} --shares-fd 0`, 2],
+    [`${TEST} ${SNAPSHOT} --upgrade-to ${image} --shares-fd 0`, 2],
   ] as const) {
     const { status, printed } = await runShell(`${command} --offline`, newFolder())
     expect(printed.replaceAll(/\s+/g, ' ')).toContain(refusal)
@@ -57,7 +58,7 @@ test("a snapshot test refuses the project's older release, which has written the
     'objectives: { rto: 1h, rpo: 1h }\nserver: { product: openbao, version: 2.3.2 }',
   )
   const { status, printed } = await runShell(
-    `${DRILL} snapshot test a.snap --offline --shares-fd 0`,
+    `${TEST} a.snap --offline --shares-fd 0`,
     folder,
   )
   expect(printed).toContain('vault-drill.yaml:2: server.version: OpenBao 2.3.2 is not supported')

@@ -19,6 +19,7 @@ export const LATER_CHECKS = {
   'stale-reads': { since: 3, what: 'whether only standbys served stale reads' },
   'raft-timing': { since: 3, what: 'the Raft timing of the servers at each fault' },
   control: { since: 4, what: 'whether the damage of a function ends without its repair' },
+  'stored-entries': { since: 4, what: 'whether each entry of the snapshot can be read' },
 } as const satisfies Record<string, { readonly since: Format; readonly what: string }>
 
 export type LaterCheck = keyof typeof LATER_CHECKS

@@ -1,0 +1,98 @@
+import { X509Certificate } from 'node:crypto'
+import { encodePath, ignoreStatus } from '../../cluster/vault/api.ts'
+import { createSigningRequest } from '../../lib/certificates.ts'
+import { ask, classifyError } from '../requests.ts'
+import {
+  EXTERNAL_KEY,
+  failed,
+  idle,
+  type Place,
+  refused,
+  type Tried,
+  type Use,
+  unchecked,
+  used,
+} from './use.ts'
+
+type Role = {
+  readonly issuer_ref: string
+  readonly key_type: string
+  readonly allowed_domains?: readonly string[]
+}
+
+type Issuer = { readonly certificate: string; readonly key_id: string; readonly usage: string }
+
+/** Issues a certificate for a name that the role allows. */
+export const usePkiRole: Use = async (place, name) => {
+  const role = await ask<Role>(place.api, `${place.url}roles/${name}`)
+  // The server responds with 500 to a role whose issuer is retired, deleted or not yet signed.
+  const id = await findIssuer(place, role.issuer_ref)
+  if (id === undefined) return refused('its issuer does not exist')
+  const { obstacle } = await inspectIssuer(place, id)
+  if (obstacle?.outcome === 'idle') return refused(`its issuer cannot sign: ${obstacle.text}`)
+  if (obstacle) return obstacle
+  const keyType = role.key_type === 'any' && { key_type: 'ec' }
+  for (const common_name of listNames(role)) {
+    const body = { common_name, ...keyType }
+    const tried = await requestCertificate(place, `issue/${name}`, body).catch(classifyError)
+    if (tried.outcome !== 'refused' && !NAME_CONSTRAINT.test(tried.text)) return tried
+  }
+  return idle('it allows none of the names that the test can derive')
+}
+
+/** Vault responds with 500 if the role allows a name, but its CA does not. */
+const NAME_CONSTRAINT = /not authorized to sign for this name/
+
+const listNames = ({ allowed_domains = [] }: Role): readonly string[] => [
+  ...allowed_domains
+    .map((domain) => domain.replaceAll('*', 'test'))
+    .flatMap((domain) => [`test.${domain}`, domain]),
+  'localhost',
+  '',
+]
+
+let signingRequest: Promise<string> | undefined
+
+/** Lets an issuer sign a request, which needs no role. */
+export const usePkiIssuer: Use = async (place, id) => {
+  const { obstacle, expiresAt } = await inspectIssuer(place, id)
+  if (obstacle) return { ...obstacle, expiresAt }
+  signingRequest ??= createSigningRequest('vault-drill')
+  const body = { csr: await signingRequest, exclude_cn_from_sans: true }
+  return { ...(await requestCertificate(place, `issuer/${id}/sign-verbatim`, body)), expiresAt }
+}
+
+async function requestCertificate({ api, url }: Place, path: string, body: object) {
+  type Issued = { certificate: string; issuing_ca: string }
+  const issued = await ask<Issued>(api, `${url}${path}`, { ...body, ttl: '1m' })
+  const { publicKey } = new X509Certificate(issued.issuing_ca)
+  return new X509Certificate(issued.certificate).verify(publicKey)
+    ? used('issued a certificate')
+    : failed('its certificate does not match its CA')
+}
+
+/** Returns the ID of the issuer that has this ID or name, or that is the `default`. */
+async function findIssuer({ api, url }: Place, reference: string): Promise<string | undefined> {
+  type Listing = { key_info?: Record<string, { issuer_name: string; is_default: boolean }> }
+  const listing = await ask<Listing>(api, `${url}issuers?list=true`).catch(ignoreStatus(404))
+  const found = Object.entries(listing?.key_info ?? {}).find(([id, issuer]) =>
+    [id, issuer.issuer_name, issuer.is_default && 'default'].includes(reference),
+  )
+  return found && encodePath(found[0])
+}
+
+/** `obstacle` is set if the issuer cannot sign in the isolated server. */
+async function inspectIssuer({ api, url, savedAt }: Place, id: string) {
+  const { certificate, key_id, usage } = await ask<Issuer>(api, `${url}issuer/${id}`)
+  const expiresAt = Number(new X509Certificate(certificate).validToDate)
+  const findObstacle = async (): Promise<Tried | undefined> => {
+    if (!key_id) return idle('it has no private key')
+    if (!usage.includes('issuing-certificates')) return idle('it is retired')
+    if (expiresAt <= savedAt) return idle('it has expired')
+    if (expiresAt <= Date.now()) return unchecked('its CA has expired since the snapshot')
+    type Key = { key_type: string; managed_key_id?: string }
+    const key = await ask<Key>(api, `${url}key/${key_id}`).catch(ignoreStatus(403))
+    return key?.managed_key_id || key?.key_type.startsWith('external') ? EXTERNAL_KEY : undefined
+  }
+  return { obstacle: await findObstacle(), expiresAt }
+}
