@@ -1,7 +1,9 @@
 import { randomInt } from 'node:crypto'
+import { buffer } from 'node:stream/consumers'
 import { type BackupSource, withSavedAt } from '../cluster/snapshot/unpack.ts'
 import { type Backup, findNewestBackup, isNamedLike } from './find-backup.ts'
 import { type LocationOptions, listLocation } from './locations/locations.ts'
+import { Archived } from './locations/store-failed.ts'
 import type { Choice } from './record/expectations.ts'
 
 export type ChosenBackup = Backup & { readonly choice: Choice }
@@ -37,14 +39,29 @@ export async function chooseBackup(
     (source.savedAt !== undefined && source.savedAt === newestSource.savedAt) ||
     (source.digest !== undefined && source.digest === newestSource.digest)
   const older = all.filter((source) => !isNewest(source) && isBackup(source))
-  if (older.length === 0) throw new Error(`${place} has no older backup for --random`)
-  const chosen = older[randomInt(older.length)] as BackupSource
+  const readable = older.filter(({ archivedIn }) => archivedIn === undefined)
+  const chosen = await drawReadable(readable)
+  if (chosen === undefined) {
+    const why = older.length > 0 ? `: all ${older.length} are archived` : ''
+    throw new Error(`${place} has no older backup for --random${why}`)
+  }
   const damaged = snapshot.problem ? [{ name: newest.name, is: snapshot.problem }] : []
   return {
     ...(await findNewestBackup([chosen], chosen.name, folder)),
     damaged: [...damaged, ...newest.damaged],
-    choice: { kind: 'random', of: older.length },
+    choice: { kind: 'random', of: readable.length },
   }
+}
+
+/** Draws a file at random. One that turns out to be archived is removed from `sources`. */
+async function drawReadable(sources: BackupSource[]): Promise<BackupSource | undefined> {
+  while (sources.length > 0) {
+    const i = randomInt(sources.length)
+    const read = sources[i]?.open({ firstBytes: 1 }).then(buffer)
+    if (!((await read?.catch((error) => error)) instanceof Archived)) return sources[i]
+    sources.splice(i, 1)
+  }
+  return undefined
 }
 
 const PARALLEL_READS = 16

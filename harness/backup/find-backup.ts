@@ -10,7 +10,14 @@ import {
   SNAPSHOT_NAME,
 } from '../cluster/snapshot/file-kinds.ts'
 import { describeNonSnapshot, readSnapshot, type Snapshot } from '../cluster/snapshot/snapshot.ts'
-import { type BackupSource, isIoError, save, unpackSource } from '../cluster/snapshot/unpack.ts'
+import {
+  type BackupSource,
+  isIoError,
+  save,
+  type UnpackedItem,
+  unpackSource,
+} from '../cluster/snapshot/unpack.ts'
+import { Archived, describeArchived } from './locations/store-failed.ts'
 import { getNamePattern } from './record/listing.ts'
 
 export type Backup = {
@@ -61,7 +68,7 @@ export async function findNewestBackup(
   let ofConsul: string | undefined
   for (const source of sortLaterNamesFirst(sources)) {
     const found: Backup[] = []
-    for await (const item of unpackSource(source, folder)) {
+    for await (const item of unpackIfReadable(source, folder)) {
       if (item.content === undefined) skipped.push({ ...item, source })
       else {
         const isPlain = source.path !== undefined && !item.isPacked
@@ -88,12 +95,29 @@ export async function findNewestBackup(
   const [, is, command] = FOLDERS.find(([file]) => all.some(({ name }) => file.test(name))) ?? []
   if (is !== undefined)
     throw new Error(`${place} is ${is}: ${command} | vault-drill snapshot test -`)
-  if (wanted.length > sources.length) {
+  if (wanted.length > sources.length && !first.source.archivedIn) {
     throw new Error(
       `none of the ${MAX_SEARCHED_FILES} newest files in ${place} is a backup: name the file, or a folder that has only backups`,
     )
   }
   return describeFailedBackup(skipped.find(({ isLocked }) => isLocked) ?? first, skipped)
+}
+
+/** Tries even a file in an archive tier, because somebody may have retrieved it. */
+async function* unpackIfReadable(
+  source: BackupSource,
+  folder: string,
+): AsyncGenerator<UnpackedItem> {
+  try {
+    yield* unpackSource(source, folder)
+  } catch (error) {
+    if (!(error instanceof Archived)) throw error
+    yield {
+      name: source.name,
+      is: describeArchived(source.archivedIn ?? error.tier),
+      isLocked: false,
+    }
+  }
 }
 
 /** An empty location is a failed backup, so that its test leaves a record for the audit report. */

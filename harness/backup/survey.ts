@@ -12,6 +12,7 @@ import {
 } from '../cluster/snapshot/unpack.ts'
 import { getErrorMessage, isBug } from '../lib/error-message.ts'
 import { isNamedLike } from './find-backup.ts'
+import { Archived, describeArchived } from './locations/store-failed.ts'
 import {
   getFileTime,
   getNamePattern,
@@ -30,6 +31,8 @@ const PARALLEL_READS = 16
 
 /** A file that is smaller than this share of the next snapshot may be truncated. */
 const USUAL_SHARE = 0.9
+/** The same for an archived file. It cannot be read to tell growth from damage. */
+const ARCHIVED_SHARE = 0.5
 /** A file is suspect if smaller than `share` times the largest file within `width` positions. */
 const DIP = { share: 0.99, width: 24, enoughValid: 3 }
 
@@ -90,11 +93,12 @@ export async function survey(
 }
 
 function toSurveyedFile(source: BackupSource, location: string): File {
-  const { name, at, bytes = 0, digest, savedAt, createdAt } = source
+  const { name, at, bytes = 0, digest, savedAt, createdAt, archivedIn } = source
   const below = name.startsWith(location) ? name.slice(location.length).replace(/^\//, '') : ''
   const times = { listedAt: Math.round(at), createdAt }
   const file = { source, name: below || basename(name), bytes, digest, ...times }
   if (bytes === 0) return { ...file, content: 'empty', is: detectFileKind(Buffer.alloc(0)).is }
+  if (archivedIn) return { ...file, ...asArchived(archivedIn) }
   return savedAt === undefined ? file : { ...file, content: 'header', savedAt }
 }
 
@@ -124,7 +128,7 @@ function filterBackupFiles(files: Files): Files {
   return files.filter(({ source, name, savedAt, content }) => {
     if (savedAt !== undefined) return true
     // Keep names such as `x.snap.gz`: the job may have begun to compress or encrypt its files.
-    const mayBePacked = content === undefined || content === 'locked'
+    const mayBePacked = content === undefined || content === 'locked' || content === 'archived'
     if (mayBePacked && /\.snap(shot)?\./.test(name)) return true
     return models.some((model) => isNamedLike(model, source))
   })
@@ -184,7 +188,11 @@ async function readNewest(files: Files, reader: Reader): Promise<File | undefine
 async function compareSizes(files: Files, newest: File, reader: Reader): Promise<void> {
   let usual = newest.bytes
   for (const file of files) {
-    if (file.bytes < USUAL_SHARE * usual && !(await reader.readAll(file))) file.isSuspect = true
+    if (file.content === 'archived') {
+      if (file.bytes < ARCHIVED_SHARE * usual) file.isSuspect = true
+      else usual = Math.min(file.bytes, usual)
+    } else if (file.bytes < USUAL_SHARE * usual && !(await reader.readAll(file)))
+      file.isSuspect = true
     // Limit the growth of the usual size, or one large file would make all older ones suspect.
     else if (mayBeValid(file))
       usual = file.content === 'valid' ? file.bytes : Math.min(file.bytes, usual / USUAL_SHARE)
@@ -323,8 +331,11 @@ function classifySnapshot(snapshot: Snapshot): Found {
   return { content: 'valid', inventory, cluster: toClusterFacts(snapshot), ...time }
 }
 
-/** Marks a file that cannot be downloaded (cold storage, network) as `locked`, not as damaged. */
+const asArchived = (tier: string): Found => ({ content: 'archived', is: describeArchived(tier) })
+
+/** Marks a file that cannot be downloaded as `locked`, not as damaged. */
 function asLocked(error: unknown): Found {
   if (isBug(error)) throw error
+  if (error instanceof Archived) return asArchived(error.tier)
   return { content: 'locked', is: `not readable: ${getErrorMessage(error)}` }
 }

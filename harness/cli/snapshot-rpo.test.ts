@@ -153,7 +153,9 @@ test.each(FAILURES)('it fails with %s when %s', async (reason, _, plant) => {
 })
 
 test('each reason has a planted failure', () => {
-  expect(new Set(FAILURES.map(([reason]) => reason))).toEqual(new Set(LOCATION_REASONS))
+  // Only a bucket can archive a file, so backup/locations/s3.test.ts has that one.
+  const planted = [...FAILURES.map(([reason]) => reason), 'archived-file']
+  expect(new Set(planted)).toEqual(new Set(LOCATION_REASONS))
 })
 
 test.each<[string, (job: Job) => unknown]>([

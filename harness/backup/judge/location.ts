@@ -58,7 +58,9 @@ export function listLocationCaveats({ plan, events }: RunRecord): readonly Cavea
   )
   for (const { role, location, files, ignored } of ofType(events, 'listing')) {
     const valid = files.filter(({ content }) => content === 'valid').length
-    caveats.push({ code: 'files-read', role, location, files: files.length, ignored, valid })
+    const archived = files.filter(({ content }) => content === 'archived').length
+    const counts = { files: files.length, ignored, valid, ...(archived > 0 && { archived }) }
+    caveats.push({ code: 'files-read', role, location, ...counts })
     if (role === 'copy') continue
     const dated = files.filter(({ savedAt }) => savedAt !== undefined).length
     const misdated = files.filter(isMisdated).length
@@ -133,6 +135,8 @@ const missed = (reason: Reason, because: string, ...explanation: readonly string
 function describeUnsure({ all }: Points): string {
   const locked = all.findLast(({ file }) => file.content === 'locked')?.file
   if (locked !== undefined) return `${locked.name} is ${locked.is}`
+  const archived = all.findLast(({ file }) => file.content === 'archived' && file.isSuspect)?.file
+  if (archived) return `${archived.name} is archived, and less than half as large as later backups`
   return `${count(all.filter(isUnsure).length, 'file')} could not be verified within the limit of downloads`
 }
 
@@ -174,11 +178,20 @@ function judgeFiles({ limitMs, periodMs }: Objective, points: Points): Judgement
       ...missed(reason, because),
     }
   }
+  const archived = findArchivedNewest(points)
+  if (archived) return { ...numbers, ...archived }
   if (all.some((point) => isUnsure(point) && point.time > (newest?.time ?? -Infinity))) {
     return notTested(`the newest file was not verified: ${describeUnsure(points)}`)
   }
   const last = bad.at(-1)
   return { ...numbers, result: 'met', detail: last && `${last.file.name} is ${last.defect?.is}` }
+}
+
+/** An older backup may be archived, but a restore needs the newest one at once. */
+function findArchivedNewest(points: Points, place = '') {
+  const { file } = listPossiblePoints(points).at(-1) ?? {}
+  if (file?.content !== 'archived') return undefined
+  return missed('archived-file', `the newest backup${place}, ${file.name}, is ${file.is}`)
 }
 
 function judgeAge({ limitMs }: Objective, points: Points): Judgement {
@@ -279,6 +292,8 @@ function judgeCopy(
     const because = `there is no valid snapshot in the copy ${location}`
     return { measured: 'no snapshot', ...missed('stalled-copy', because) }
   }
+  const archived = findArchivedNewest(copy, ` in the copy ${location}`)
+  if (archived) return { measured: 'archived', ...archived }
   if (copy.newest && primary.newest && isFromOtherCluster(copy.newest.file, primary.newest.file)) {
     const because = `the newest snapshots in the backup location and in its copy ${location} come from different clusters`
     return {

@@ -6,7 +6,7 @@ import type { BackupSource } from '../../cluster/snapshot/unpack.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { ensureHostProgram } from '../../lib/packages/host-programs.ts'
 import { maskSecrets, Secret } from '../../lib/secret.ts'
-import { StoreFailed } from './store-failed.ts'
+import { Archived, StoreFailed } from './store-failed.ts'
 
 /** How rclone reaches a bucket or container. */
 type Remote = {
@@ -72,6 +72,8 @@ type Listed = {
   readonly Size: number
   readonly ModTime: string
   readonly IsDir: boolean
+  /** Azure's access tier. */
+  readonly Tier?: string
   readonly Hashes?: { readonly md5?: string }
 }
 
@@ -91,12 +93,13 @@ async function list(remote: Remote, path: string): Promise<readonly BackupSource
 const toSource = (
   remote: Remote,
   path: string,
-  { Size, ModTime, Hashes }: Listed,
+  { Size, ModTime, Hashes, Tier }: Listed,
 ): BackupSource => ({
   name: `${remote.url}/${path}`,
   at: Date.parse(ModTime),
   bytes: Size,
   digest: Hashes?.md5 || undefined,
+  ...(Tier === 'Archive' && { archivedIn: Tier }),
   async open({ firstBytes = Infinity } = {}) {
     const bytes = Math.min(firstBytes, Size)
     const range = bytes < Size ? [`--head=${bytes}`] : []
@@ -138,22 +141,26 @@ async function* rclone(
     yield* child.stdout
     const [exitCode] = await ended
     if (exitCode === 0) return
-    const why = markForeign(maskSecrets(parseLastError(await printed), secrets))
+    const { code, line } = parseLastError(await printed)
+    if (code === 'BlobArchived') throw new Archived(`${url}/${path}`, code)
+    const why = code ?? markForeign(maskSecrets(line, secrets))
     throw new StoreFailed(`${url}/${path} cannot be read: ${why}. ${advice}`)
   } finally {
     child.kill()
   }
 }
 
-/** Returns the last error in rclone's log. The query of a URL is dropped: it may be a SAS token. */
-function parseLastError(log: string): string {
+/**
+ * Returns the last error in rclone's log, and the service's code in it. The query of a URL is dropped:
+ * it may be a SAS token.
+ */
+function parseLastError(log: string) {
   const last = log.split(/^\d{4}\/\d\d\/\d\d [\d:]+ (?:[A-Z]+ ?: )?/m).at(-1) ?? ''
-  const [, code] = /^ERROR CODE: (\w+)/m.exec(last) ?? [] // Azure's errors have many lines
+  const [, ofAzure] = /^ERROR CODE: (\w+)/m.exec(last) ?? [] // Azure's errors have many lines
+  const [, ofGoogle] = /googleapi: (Error \d{3})/.exec(last) ?? []
   const [first = ''] = last.trim().split('\n')
-  return (
-    code ??
-    first
-      .replace(/\?[^\s"]+/g, '')
-      .replace(/^Failed to .*?: (last error was: )?(error in ListJSON: )?/, '')
-  )
+  const line = first
+    .replace(/\?[^\s"]+/g, '')
+    .replace(/^Failed to .*?: (last error was: )?(error in ListJSON: )?/, '')
+  return { code: ofAzure ?? ofGoogle, line }
 }

@@ -22,10 +22,11 @@ const ListedFile = z.strictObject({
   savedAt: Instant.optional(),
   /**
    * What reading the file showed, if it was read. `valid` needs a full read, and `header` only the
-   * first bytes. A `locked` file is encrypted or cannot be downloaded. `other` is not a snapshot.
+   * first bytes. A `locked` file is encrypted or cannot be downloaded. An `archived` one must be
+   * retrieved first. `other` is not a snapshot.
    */
   content: z
-    .enum(['valid', 'header', 'locked', 'empty', 'truncated', 'corrupt', 'other'])
+    .enum(['valid', 'header', 'locked', 'empty', 'truncated', 'corrupt', 'other', 'archived'])
     .optional(),
   /** Describes a file that is not a valid snapshot. The text completes "the file is …". */
   is: z.string().optional(),

@@ -37,6 +37,8 @@ export type BackupSource = {
   readonly bytes: number | undefined
   /** The ETag or MD5 from the listing of a store. Equal digests mean equal content. */
   readonly digest?: string | undefined
+  /** The storage class, if the listing shows that the file must be retrieved before it is read. */
+  readonly archivedIn?: string | undefined
   /** Opens the file. `firstBytes` limits the download, but has no effect on a pipe. */
   readonly open: (range?: { readonly firstBytes?: number }) => Promise<Readable>
   readonly keys?: FileKeys | undefined

@@ -46,6 +46,7 @@ const DATA_REASONS = [
 
 /** Reasons why a backup location misses its objectives. `snapshot-rpo.test.ts` tests each. */
 export const LOCATION_REASONS = [
+  'archived-file',
   'backup-gap',
   'corrupt-file',
   'empty-file',
