@@ -26,6 +26,8 @@ type Options = {
   readonly path: string
   /** Without a token, only the cluster ID is read. */
   readonly hasToken: boolean
+  /** Reads as with a weaker token, so that a drill with much data keeps its time limit. */
+  readonly skipsStorage?: boolean
   readonly excuses?: readonly Excuse[]
   /** Keeps the outcome for each user and role, so that two readings can be compared. */
   readonly isCompared?: boolean
@@ -52,7 +54,7 @@ export async function readContents(
   const tables = []
   for (const namespace of namespaces.paths) tables.push(await listVisibleMounts(api, namespace))
   const listed = tables.flatMap(({ mounts }) => mounts)
-  const hasStorage = hasToken && (await mayReadStorage(api))
+  const hasStorage = hasToken && !options.skipsStorage && (await mayReadStorage(api))
   if (hasStorage && snapshot.inventory.others?.quotas) await liftRateLimits(api, listed)
   const savedAt = Date.parse(snapshot.savedAt ?? '')
   const inFile = new Map(snapshot.mounts.map((mount) => [mount.id, mount]))

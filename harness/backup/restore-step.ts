@@ -70,7 +70,9 @@ async function restoreAndRead(
     const empty = await startIsolatedServer(isolation, images[product], access, signal)
     const server = await restore(empty, path, { ...snapshot, seal }, keys)
     const api = server.api.withToken(rootToken)
-    const rows = judgeContents(await readContents(api, snapshot, { path, hasToken: true }))
+    const rows = judgeContents(
+      await readContents(api, snapshot, { path, hasToken: true, skipsStorage: true }),
+    )
     const bad = rows.find(({ id, result }) =>
       id === 'secrets-read' ? result !== 'met' : result === 'missed',
     )

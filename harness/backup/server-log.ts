@@ -69,7 +69,7 @@ export function parseSetupFailures(log: string): readonly string[] {
 export function parseAuditCollectors(log: string): readonly string[] {
   // An error with several causes goes on in lines without a time.
   const errors = log.match(/^\S+ \[ERROR\] .*\baudit\b.*(\n\s.*)*/gm)?.join('\n') ?? ''
-  const ofVault = errors.matchAll(/error connecting to \\?"tcp\\?" address \\?"([\w.-]+:\d+)/g)
+  const ofVault = log.matchAll(/error connecting to \\?"tcp\\?" address \\?"([\w.-]+:\d+)/g)
   // OpenBao names the port only after the name of the host has resolved.
   const ofOpenBao = errors.matchAll(/\* dial tcp(?: ([\d.]+:\d+): |: lookup ([\w.-]+))/g)
   const all = [...ofVault, ...ofOpenBao].map(([, address, name]) => address ?? `${name}:9514`)
