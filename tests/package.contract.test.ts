@@ -80,7 +80,16 @@ test('in a container, it reaches the server that it starts', () => {
   ]
   const options = ['--rm', '-i', '--entrypoint=/node', ...mounts.map((mount) => `-v${mount}`)]
   const cli = '/package/node_modules/vault-drill/dist/harness/cli.js'
-  const command = [cli, 'snapshot', 'test', '/a.snap', '--max-age=36500d', '--offline', '--shares-fd', '0']
+  const command = [
+    cli,
+    'snapshot',
+    'test',
+    '/a.snap',
+    '--max-age=36500d',
+    '--offline',
+    '--shares-fd',
+    '0',
+  ]
   const { stdout } = spawnSync('docker', ['run', ...options, image, ...command], {
     encoding: 'utf8',
     input: 'one two three',

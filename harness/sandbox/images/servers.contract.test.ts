@@ -57,10 +57,7 @@ test("a snapshot test refuses the project's older release, which has written the
     join(folder, 'vault-drill.yaml'),
     'objectives: { rto: 1h, rpo: 1h }\nserver: { product: openbao, version: 2.3.2 }',
   )
-  const { status, printed } = await runShell(
-    `${TEST} a.snap --offline --shares-fd 0`,
-    folder,
-  )
+  const { status, printed } = await runShell(`${TEST} a.snap --offline --shares-fd 0`, folder)
   expect(printed).toContain('vault-drill.yaml:2: server.version: OpenBao 2.3.2 is not supported')
   expect(status).toBe(2)
 })
