@@ -28,6 +28,8 @@ type Weakness = {
   /** The scenario that shows the weakness, with its options. */
   readonly scenario: string
   readonly text: string
+  /** What the scenario needs to show the weakness, because its built-in counterpart hides it. */
+  readonly tests?: string
   /** The setting to write. It is set only if the weakness is a default of the server or chart. */
   readonly remedy?: string | undefined
 }
@@ -67,15 +69,20 @@ const WEAKNESSES = {
   'node-replacement:standby': inConfig(findJoinMistakes),
   'monitoring:sealed': inConfig((config) => {
     const retention = findSettingValue(config, 'telemetry', 'prometheus_retention_time') ?? ''
+    const tests = 'your own alert rules (alerts.rules)'
     return [
       hidesMetrics(config) && {
         text: 'your servers show no metrics while they are sealed: write telemetry { unauthenticated_metrics_access = true } into the listener',
+        tests,
         remedy: 'unauthenticated_metrics_access = true',
       },
-      /^\d+s$/.test(retention) &&
-        `your servers show a metric for only ${retention} after its last change (prometheus_retention_time)`,
+      /^\d+s$/.test(retention) && {
+        text: `your servers show a metric for only ${retention} after its last change (prometheus_retention_time)`,
+        tests,
+      },
       !isTrue(findSettingValue(config, 'telemetry', 'disable_hostname')) && {
         text: 'without disable_hostname = true in telemetry, the names of gauges contain the host name',
+        tests,
         remedy: 'disable_hostname = true',
       },
     ]
@@ -154,8 +161,8 @@ export const DEFAULTS_PAGE = 'docs/reference/server-configuration.md'
  * @param options more options for the commands, such as ` --on kubernetes`
  */
 export function formatWeaknesses(all: readonly Weakness[], options: string): readonly string[] {
-  const explain = ({ scenario, text }: Weakness) =>
-    `${text}. Test it with: vault-drill run ${scenario}${options}`
+  const explain = ({ scenario, text, tests = 'it' }: Weakness) =>
+    `${text}. Test ${tests} with: vault-drill run ${scenario}${options}`
   const remedies = all.flatMap(({ remedy }) => remedy ?? [])
   if (remedies.length < 2) return all.map(explain)
   return [
@@ -216,6 +223,7 @@ function findJoinMistakes(config: UserConfig, { names }: Servers): ReturnType<Fi
       misplaced === undefined
         ? {
             text: `${config.file} has no retry_join, so no node joins by itself: add one for each node to ${where}`,
+            tests: 'your own procedure replace-node',
             remedy: 'retry_join for each peer',
           }
         : `the server ignores ${cite(misplaced)}, so no node joins by itself: move it into ${where}`,

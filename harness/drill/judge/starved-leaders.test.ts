@@ -69,7 +69,7 @@ function buildRun({ plan, events = [], history = [], host = DISTURBED }: Parts):
 
 const stopAt = (at: number, exitCode = 2): Event[] => [
   step(at - 1000, at, { outcome: 'failed', exitCode }),
-  error(at, 'cluster', 'step-failed'),
+  { ...error(at, 'cluster', 'step-failed'), showsOutage: true },
 ]
 const miss = (kind: EventOf<'check'>['kind'], at: number): Event => {
   return { type: 'check', kind, at, title: '', saw: '', outcome: 'missed' }
@@ -88,6 +88,7 @@ test.each<[string, Parts, string]>([
   ['a step fails before the first loss', { events: stopAt(15_000) }, 'failed'],
   ['a step fails under a steady leader', { events: stopAt(50_000) }, 'failed'],
   ['a step calls a command that does not exist', { events: stopAt(35_000, 127) }, 'failed'],
+  ['a step has its own error', { events: [error(35_000, 'cluster', 'step-failed')] }, 'failed'],
   ['an assertion fails', { events: [error(35_000, 'cluster', 'assertion')] }, 'failed'],
   [
     'a postcondition fails without a leader',

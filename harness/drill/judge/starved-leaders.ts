@@ -88,7 +88,7 @@ function hasCauseInCluster(span: Span, { events, history, timeline }: Facts): bo
   return mayCutOff || new Set(down.map(({ key }) => key)).size > nodes.length / 2
 }
 
-/** An assertion, and a command that does not exist, fail with or without a leader. */
+/** The error of a step is its own, unless the step has seen the outage. */
 function isOfLostLeader(
   { result, kind, wasHostBusy }: Ending,
   { events }: Facts,
@@ -98,5 +98,6 @@ function isOfLostLeader(
   if (result !== 'failed' || error === undefined || kind === 'assertion') return false
   const step = ofType(events, 'step').findLast(({ outcome }) => outcome === 'failed')
   if (kind === 'step-failed' && NOT_EXECUTED.includes(step?.exitCode)) return false
-  return wasHostBusy === true || isLeaderless(error)
+  const hasSeenOutage = kind === 'postcondition' || kind === 'timeout' || error.showsOutage === true
+  return wasHostBusy === true || (hasSeenOutage && isLeaderless(error))
 }

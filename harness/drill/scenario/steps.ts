@@ -107,8 +107,8 @@ export type IncidentOptions = {
   readonly lasts?: Duration
   /**
    * What the operator does: a step, a list of steps, or a function. A function that throws or returns
-   * `false` fails the scenario. If the fault is a function, a control then repeats the scenario
-   * without this repair, so the functions of the scenario run again.
+   * `false` fails the scenario. If the fault is a function and `rto()` is met, a control repeats the
+   * scenario without this repair, so the functions of the scenario run again.
    * @example repair: [runbook('restore-cluster'), runbook('after-restore')]
    */
   readonly repair?: Action | readonly Action[] | Code

@@ -121,7 +121,10 @@ async function watchWithoutRepair(run: TaskRun & DrillState, control: Control): 
   }
 }
 
-function summarizeControl(events: readonly Event[], step: number): EventBody {
+function summarizeControl(all: readonly Event[], step: number): EventBody {
+  // No error of the clean-up spoils what the probe has shown.
+  const end = all.findIndex((it) => it.type === 'period' && it.kind === 'after' && it.step === step)
+  const events = end < 0 ? all : all.slice(0, end)
   const begun = ofType(events, 'period').find((each) => each.step === step)?.at ?? Infinity
   const fault = ofType(events, 'fault').find((it) => isFunctionFault(it) && it.issued >= begun)
   const calls = ofType(events, 'probe')

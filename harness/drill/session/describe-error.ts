@@ -30,7 +30,9 @@ type ErrorEvent = Omit<EventOf<'error'>, 'at'>
  * @param blame who is at fault, unless the type of the error says otherwise
  */
 export function describeDrillError(blame: Blame, error: unknown): ErrorEvent {
-  const event = buildErrorEvent(error instanceof ProcessFailed ? 'harness' : blame, error)
+  const event = markOutage(
+    buildErrorEvent(error instanceof ProcessFailed ? 'harness' : blame, error),
+  )
   const known = classifyOwnError(error)
   if (known !== undefined) return { ...event, ...known, ...quoteCause(error as Error) }
   // A stopped procedure has its own file and line.
@@ -52,6 +54,17 @@ export function describeDrillError(blame: Blame, error: unknown): ErrorEvent {
     }),
     ...quoteFrame(frame),
   }
+}
+
+/** What the CLI, curl, our client and the runbook's `check` print while a cluster has no leader. */
+const OUTAGE =
+  /(code:|returned|error:) 50[0234]\b|leadership lost|not the leader|node not active|no active|deadline exceeded|timed out|no response within|connection (refused|reset)|STOP: waited/i
+
+/** A judge reads no wording, so the record states whether an error can be that of a lost leader. */
+function markOutage(event: ErrorEvent): ErrorEvent {
+  // The reason of a stopped procedure quotes its command, and not what Vault has said.
+  const said = event.kind === 'step-failed' ? event.output : event.message
+  return OUTAGE.test(said ?? '') ? { ...event, showsOutage: true } : event
 }
 
 /** Begins a sentence with our words, so that the message of the error keeps its case. */

@@ -25,7 +25,7 @@ import { Redactor } from '../secrets/redactor.ts'
 import { Prober } from '../traffic/prober.ts'
 import { Unsteady } from '../traffic/start-clients.ts'
 import { listCurrentObjectives } from './context.ts'
-import { callProbe } from './drill-api.ts'
+import { callProbe, runCode } from './drill-api.ts'
 import { injectFunction } from './function-fault.ts'
 import { mayPromote, mustRecoverBeforeHealing, needsSettledServers } from './incident.decide.ts'
 import { IncidentProbe } from './incident-probe.ts'
@@ -91,8 +91,9 @@ export async function runWithoutRepair(
   const { issued = now } = ofType(events.all, 'fault').findLast(isFunctionFault) ?? {}
   await session.current.probe?.prober.waitUntilPassing(issued, plan.holdMs, issued + withinMs - now)
   await stopProbe(session)
-  // The function may also have changed something outside of the cluster.
-  if (incident.undo !== undefined) await session.faults.heal({ only: incident.title })
+  await runPeriod(run, { kind: 'after', step })
+  // The function may also have changed something outside of the cluster, which may be down now.
+  if (incident.undo !== undefined) await runCode(session.drill, incident.undo).catch(() => {})
 }
 
 async function beginIncident(run: Run, incident: Incident, step: number): Promise<void> {
