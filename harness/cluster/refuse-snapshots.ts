@@ -37,6 +37,11 @@ export async function refuseSnapshots(cluster: Cluster): Promise<Refusal> {
       )
       await shell.script(commands.join(' && '))
     }
+    // Without any NAT rule, Linux stops translating, which resets the connections that are still open.
+    const idle = `INPUT -p tcp --dport 1 -j SNAT --to-source ${ip}`
+    await shell.script(
+      `iptables -w -t nat -C ${idle} 2> /dev/null || iptables -w -t nat -A ${idle}`,
+    )
     await change('-I')
     undo.defer(() => change('-D'))
   }
