@@ -259,6 +259,11 @@ test.for(listKinds(/\.(ya?ml|hcl)$/))(
   },
 )
 
+test.for(listKinds(/\.(ya?ml|hcl)$/))('%s in a code fence', async ([, kind]) => {
+  const text = `\`\`\`\n${kind.text.replace(HEAD, '')}\`\`\`\n`
+  expect(await refusalOf(enter(kind)(text), kind)).toMatch(/\b1: .*code fence/)
+})
+
 test.for(listKinds(/(?<!\.sh|\.env)$/))('%s of 3 GB', async ([, kind]) => {
   expect(await refusalOf(enter(kind)(kind.text, 3e9), kind)).toContain('larger than 10 MB')
 })

@@ -32,6 +32,8 @@ export function readAlerts(
     all.flatMap(({ rules }) => rules ?? []).filter(({ record }) => record),
     ({ record }) => String(record),
   )
+  const incomplete = listAlertRules(all).find(({ expr }) => (expr ?? '') === '')
+  if (incomplete) throw new WrongInput(`the alert ${incomplete.alert} has no \`expr\``)
   const isUseful = (rule: Rule) => !rule.alert || isAboutVault(rule, recorded, labels)
   const replacements = listAlertRules(all)
     .filter((rule) => !isUseful(rule))

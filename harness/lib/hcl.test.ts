@@ -84,6 +84,7 @@ test.each([
   [withSetting(`a = "${OPEN}x"`), 'not closed'],
   [withSetting('a = <<E\nx\nE }'), 'end marker'],
   [inJson('// c\n"a": 1'), 'JSON has no comments'],
+  [`\n// c\n${inJson('"a": 1')}`, 'JSON has no comments'],
   [inJson('a: 1'), 'expected a setting'],
   [inJson('"a" = 1'), '":" is missing'],
   [inJson('"a": "\\/"'), 'unknown escape'],

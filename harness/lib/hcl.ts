@@ -70,7 +70,7 @@ const ESCAPE = /\\([abfnrtv\\"]|[0-7]{3}|x[\da-fA-F]{2}|u[\da-fA-F]{4}|U[\da-fA-
 export function readHcl(text: string): { readonly settings: readonly ConfigSetting[] } {
   if (Buffer.byteLength(text) > hclBytes)
     throw new HclError(1, `the file is larger than ${formatBytes(hclBytes)}`)
-  const tokens = new Tokens(text, /^\s*\{/.test(text) ? JSON_FORM : HCL)
+  const tokens = new Tokens(text, /^(\s|(#|\/\/).*\n)*\{/.test(text) ? JSON_FORM : HCL)
   const settings = readSettings(
     tokens,
     tokens.syntax === JSON_FORM && tokens.skip('{') ? '}' : '',
@@ -139,6 +139,7 @@ class Tokens {
       return `the server refuses ${name}; ${wayOut}`
     }
     if (/^(#|\/[/*])/.test(rest) && this.syntax === JSON_FORM) return 'JSON has no comments'
+    if (rest.startsWith('```')) return 'this line is a code fence of Markdown'
     if (rest.startsWith('"')) return 'the string is not closed'
     if (rest.startsWith('<<'))
       return 'the heredoc needs its end marker on a line of its own, with a line break'

@@ -32,7 +32,8 @@ export function readFile<T>(
     return read(text, path)
   } catch (error) {
     if (isBug(error)) throw error
-    throw new WrongInput(`${path}: ${getErrorMessage(error)}`)
+    const cause = text.trim() === '' ? 'the file is empty' : getErrorMessage(error)
+    throw new WrongInput(`${path}: ${cause}`)
   }
 }
 

@@ -49,10 +49,21 @@ export function parseYaml(
       ...document.errors,
       ...(uniqueKeys ? findRepeatedKey(document) : []),
     ].slice(0, 1)
-    for (const error of document.errors) error.linePos = [lineCounter.linePos(error.pos[0])]
+    for (const error of document.errors) {
+      const { line, col } = lineCounter.linePos(error.pos[0])
+      const [written = ''] = text.slice(lineCounter.lineStarts[line - 1]).split('\n', 1)
+      error.linePos = [{ line, col }]
+      error.message = CAUSES.find(([pattern]) => pattern.test(written))?.[1] ?? error.message
+    }
   }
   return documents as [Document.Parsed]
 }
+
+/** Causes that the line of an error shows, and that the library's message may not name. */
+const CAUSES: readonly (readonly [line: RegExp, message: string])[] = [
+  [/^ *\t/, 'this line is indented with a tab, and YAML needs spaces'],
+  [/^```/, 'this line is a code fence of Markdown; keep only the text between the fences'],
+]
 
 /** Checks the limits while the parser runs, so that an absurd file is refused early. */
 function* readTokens(text: string, lines: LineCounter): Generator<CST.Token> {

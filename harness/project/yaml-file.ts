@@ -148,7 +148,10 @@ function explain(issue: z.core.$ZodIssue, above: KeyPath, shape: Shape): readonl
   if (issue.code === 'invalid_key')
     return [{ keys, why: issue.issues[0]?.message ?? issue.message }]
   if (issue.code !== 'invalid_union') {
-    return [{ keys, why: issue.message.replace(/^Invalid (input|option): /, '') }]
+    const why = issue.message.replace(/^Invalid (input|option): /, '')
+    const isQuoted =
+      issue.code === 'invalid_value' && issue.values.some((each) => String(each) === issue.input)
+    return [{ keys, why: isQuoted ? `${why}, without quotes` : why }]
   }
   // Each union lists a scalar first and a mapping last. Report errors for the form that was used.
   const meant = typeof issue.input === 'object' ? issue.errors.at(-1) : issue.errors[0]

@@ -50,7 +50,7 @@ export function detectKind(path: string): 'job' | 'playbook' | undefined {
     }
     throw new WrongInput(
       kinds.length > 0
-        ? 'no document is a Job or a CronJob; write each item of a List as its own document, with "---" between them'
+        ? `no document is a Job or a CronJob, only ${[...new Set(kinds)].join(', ')}; write each item of a List as its own document, with "---" between them`
         : 'this is neither a playbook, which is a list of plays, nor a manifest with "kind: Job" or "kind: CronJob"',
     )
   })
