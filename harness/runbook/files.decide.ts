@@ -56,7 +56,7 @@ export function listPathParts(texts: readonly string[]): ReadonlySet<string> {
 }
 
 /** Removes the lines that begin with `#`. */
-export const removeCommentLines = (text: string): string => text.replaceAll(/^\s*#.*/gm, '')
+export const removeCommentLines = (text: string): string => text.replaceAll(/^[ \t]*#.*/gm, '')
 
 /** Lists the words of a text, each once. No shell syntax is parsed, so any word may be a path. */
 export const listWords = (text: string): readonly string[] => [

@@ -75,7 +75,11 @@ export function excerptOutput(output: string, mask: (text: string) => string): s
     .slice(0, RECORDED.start)
     .replace(/(?<=\s)\S*$/, '')
     .trimEnd()
-  return mask(`${first}\n${OMISSION}\n${end.trimEnd().slice(-RECORDED.end)}`)
+  const last = end
+    .trimEnd()
+    .slice(-RECORDED.end)
+    .replace(/^.{0,200}\n/, '')
+  return mask(`${first}\n${OMISSION}\n${last}`)
 }
 
 function findSharedStart(a: string, b: string): string {

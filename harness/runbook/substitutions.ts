@@ -17,21 +17,32 @@ export function applySubstitutions(
   written: string,
   substitutions: Values,
 ): { readonly executed: string; readonly applied: readonly Substitution[] } {
-  const patterns = Object.keys(substitutions)
-    .toSorted((a, b) => b.length - a.length)
-    .map((text) => {
-      const before = /^\w/.test(text) ? '(?<![\\w-])' : ''
-      const after = /\w$/.test(text) ? '(?![\\w-])' : ''
-      return before + RegExp.escape(text) + after
-    })
-  if (patterns.length === 0) return { executed: written, applied: [] }
+  const matches = Object.keys(substitutions)
+    .flatMap((text) => findWord(written, text).map((at) => ({ at, text })))
+    .toSorted((a, b) => a.at - b.at || b.text.length - a.text.length)
   const applied = new Map<string, Substitution>()
-  const executed = written.replace(new RegExp(patterns.join('|'), 'g'), (found) => {
-    const replacement = substitutions[found] ?? found
-    if (replacement !== found) applied.set(found, { written: found, executed: replacement })
-    return replacement
-  })
-  return { executed, applied: [...applied.values()] }
+  let executed = ''
+  let end = 0
+  for (const { at, text } of matches) {
+    if (at < end) continue
+    const replacement = substitutions[text] ?? text
+    if (replacement !== text) applied.set(text, { written: text, executed: replacement })
+    executed += written.slice(end, at) + replacement
+    end = at + text.length
+  }
+  return { executed: executed + written.slice(end), applied: [...applied.values()] }
+}
+
+/** Returns each offset of a text that is no part of a longer word. One pattern for all keys could be too large. */
+function findWord(within: string, text: string): readonly number[] {
+  const continues = (edge = '', neighbour = '') => /\w/.test(edge) && /[\w-]/.test(neighbour)
+  const offsets: number[] = []
+  for (let at = within.indexOf(text); at !== -1 && text !== ''; at = within.indexOf(text, at + 1)) {
+    const isPart =
+      continues(text[0], within[at - 1]) || continues(text.at(-1), within[at + text.length])
+    if (!isPart) offsets.push(at)
+  }
+  return offsets
 }
 
 /** Masks the known secrets in a substitution, and anything that looks like a token or key. */

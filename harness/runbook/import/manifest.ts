@@ -1,6 +1,6 @@
 /** Decides from the text of a Kubernetes manifest what will stop its Jobs in the sandbox. */
 
-import { type Document, isMap, isPair, isScalar, LineCounter, visit } from 'yaml'
+import { type Document, isPair, isScalar, LineCounter, visit } from 'yaml'
 import type { PodFacts } from '../../cluster/target.ts'
 import { parseYaml } from '../../lib/yaml.ts'
 import { type ImportFinding, requireEntry } from './findings.ts'
@@ -53,14 +53,19 @@ export function findObstacles(
 function listFields(document: Document, lines: LineCounter): readonly Field[] {
   const object = document.toJS() ?? {}
   const fields: Field[] = []
+  const commands = new Map<unknown, readonly string[]>()
   visit(document, {
+    Map(_, map) {
+      if (!map.has('command') && !map.has('args')) return
+      const { command = [], args = [] } = map.toJS(document)
+      commands.set(map, [command, args].flat().map(String))
+    },
     Scalar(role, { value, range }, ancestors) {
       if (role === 'key') return
       const keys = ancestors.filter(isPair).map(({ key }) => String(isScalar(key) && key.value))
-      const owner = ancestors.filter(isMap).findLast((map) => map.has('command') || map.has('args'))
-      const { command = [], args = [] } = owner?.toJS(document) ?? {}
+      const command = commands.get(ancestors.findLast((each) => commands.has(each))) ?? []
       const { line } = lines.linePos(range?.[0] ?? 0)
-      fields.push({ keys, value, line, object, command: [command, args].flat().map(String) })
+      fields.push({ keys, value, line, object, command })
     },
   })
   return fields
@@ -72,7 +77,7 @@ const checkSyntax = ({ errors: [error] }: Document): ImportFinding[] =>
     ? [
         {
           line: error.linePos?.[0].line ?? 1,
-          says: 'this may not be valid YAML, so its object was not checked. If the manifest is a template, drill the rendered file',
+          says: `this may not be valid YAML, so its object was not checked: ${error.message}. If the manifest is a template, drill the rendered file`,
           isLikelyToStop: true,
         },
       ]

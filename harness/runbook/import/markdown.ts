@@ -62,13 +62,13 @@ function splitBoldTitles(paragraph: MarkdownPart): readonly MarkdownPart[] {
   return count < lines.length ? [...headings, rest] : headings
 }
 
-/** Returns a part's text on one line, without emphasis, links or a final colon. */
+/** Returns a part's text on one line, without emphasis, links or a final colon. The bounds keep it linear. */
 export const toPlainText = ({ lines }: Pick<MarkdownPart, 'lines'>): string =>
   lines
     .join(' ')
-    .replaceAll(/\[([^\]]*)\]\([^)]*\)/g, '$1')
-    .replaceAll(/(?<!\w)[*_`]{1,3}(\S.*?)[*_`]{1,3}(?!\w)/g, '$1')
-    .replaceAll(/^[#=\s]+|[=:\s]+$/g, '')
+    .replaceAll(/\[([^\]]{0,300})\]\([^)]*\)/g, '$1')
+    .replaceAll(/(?<!\w)[*_`]{1,3}(\S.{0,300}?)[*_`]{1,3}(?!\w)/g, '$1')
+    .replaceAll(/^[#=\s]+|(?<![=:\s])[=:\s]+$/g, '')
 
 /** Returns a section for each heading and each bold title. */
 export const splitSections = (parts: readonly MarkdownPart[]): readonly MarkdownSection[] =>

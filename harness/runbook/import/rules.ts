@@ -95,7 +95,7 @@ export const LINE_RULES: readonly Rule[] = [
       text
         .replaceAll(/`[^`]*`/g, '')
         .split(/: |\|/)
-        .some((part) => /\S+ \S+ \S/.test(part) && looksLikeCommand(part)),
+        .some((part) => /\S \S+ \S/.test(part) && looksLikeCommand(part)),
   },
   {
     name: 'message',
