@@ -1,13 +1,13 @@
 import { once } from 'node:events'
-import http, { createServer } from 'node:http'
+import { createServer } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import type { TLSSocket } from 'node:tls'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { createAuthority, issueCertificate } from './certificates.ts'
-import { fetchOutside, HttpClient } from './http.ts'
+import { HttpClient } from './http.ts'
 
 test.for([
   ['DELETE', '{"a":1}'],
@@ -54,24 +54,4 @@ test('each new client makes a full handshake, and trusts only its own CA', async
   expect([await ask(first), await ask(first)]).toEqual(['full', 'resumed'])
   expect(await ask(connect(own.ca))).toBe('full')
   await expect(ask(connect(other.ca))).rejects.toThrow(/certificate/)
-})
-
-test('fetchOutside uses the proxy, and other requests meanwhile do not', async () => {
-  const proxy = createServer((_, response) => response.end('from the proxy'))
-    .on('connect', (_, socket) => {
-      socket.write('HTTP/1.1 200 OK\r\n\r\n')
-      proxy.emit('connection', socket)
-    })
-    .listen(0, '127.0.0.1')
-  await once(proxy, 'listening')
-  onTestFinished(() => {
-    vi.unstubAllEnvs()
-    proxy.close().closeAllConnections()
-  })
-  vi.stubEnv('http_proxy', `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`)
-  vi.stubEnv('no_proxy', 'other.invalid')
-  const agent = http.globalAgent
-  const response = fetchOutside('http://127.0.0.1:9009/', {})
-  expect(http.globalAgent).toBe(agent)
-  expect(await (await response).text()).toBe('from the proxy')
 })

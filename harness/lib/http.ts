@@ -192,15 +192,6 @@ export async function fetchDirect(url: string, request: Partial<Request> = {}): 
   return new Response(body.length > 0 ? body : null, { status })
 }
 
-/** Calls `fetch` through the proxy of HTTP_PROXY or HTTPS_PROXY. The proxy needs Node 24.14. */
-export async function fetchOutside(url: string, request: RequestInit): Promise<Response> {
-  const restore = http.setGlobalProxyFromEnv?.()
-  const response = fetch(url, request)
-  // `fetch` has its proxy by now. Calls to Docker's API must not get it.
-  restore?.()
-  return response
-}
-
 /**
  * Returns the header that frames the body. Node omits it for some methods, and the server would
  * then parse the body as another request.

@@ -1,6 +1,6 @@
 import { getErrorMessage } from '../lib/error-message.ts'
 import { escapeControls } from '../lib/escape.ts'
-import { fetchOutside } from '../lib/http.ts'
+import { fetchOutside } from '../lib/outside.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { addEarlierResults } from './news.ts'

@@ -1,6 +1,6 @@
 import { getErrorMessage } from '../lib/error-message.ts'
 import { escapeControls } from '../lib/escape.ts'
-import { fetchOutside } from '../lib/http.ts'
+import { fetchOutside } from '../lib/outside.ts'
 import { replaceFile } from '../lib/replace-file.ts'
 import { maskCredentials } from '../lib/secret.ts'
 import { isPass } from '../verdict/record/run-file.ts'

@@ -9,7 +9,7 @@ import tar from 'tar-stream'
 import { fromBufferPromise as openZip } from 'yauzl'
 import { runProgram } from '../command.ts'
 import { getErrorMessage } from '../error-message.ts'
-import { fetchOutside } from '../http.ts'
+import { fetchOutside } from '../outside.ts'
 import { maskCredentials } from '../secret.ts'
 import { minutes } from '../time.ts'
 

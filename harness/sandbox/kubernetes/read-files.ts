@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import type { ServerFiles, Servers } from '../../cluster/target.ts'
 import { products } from '../../cluster/vault/products.ts'
 import { getErrorMessage } from '../../lib/error-message.ts'
+import { fetchOutside } from '../../lib/outside.ts'
 import { readFile } from '../../lib/read-file.ts'
 import { seconds } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
@@ -102,7 +103,7 @@ export async function checkRepository(
 ): Promise<void> {
   if (address === undefined || !isRepositoryUrl(address)) return
   const index = `${address.replace(/\/$/, '')}/index.yaml`
-  const text = await fetch(index, { signal: AbortSignal.timeout(seconds(30)) })
+  const text = await fetchOutside(index, { signal: AbortSignal.timeout(seconds(30)) })
     .then((response) => {
       if (!response.ok) throw new Error(`HTTP status ${response.status}`)
       return response.text()
