@@ -1,19 +1,22 @@
 import { existsSync, realpathSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import chalk from 'chalk'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { z } from 'zod'
 import { isArchive, verifyArchive } from '../evidence/archive.ts'
 import { countsAsEvidence, PACKED_RUN } from '../evidence/drills.ts'
 import { writeRunPage } from '../evidence/pages.ts'
-import { REVIEW } from '../evidence/review.ts'
+import { REVIEW, type Review } from '../evidence/review.ts'
+import { type Fields, LABELS } from '../evidence/review-form.ts'
 import { describeRevision, type Revision } from '../evidence/revision.ts'
 import { prepareEvidence, signRun } from '../evidence/sign.ts'
 import { verifyRun } from '../evidence/verify.ts'
 import { count } from '../lib/count.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { listEntrySections } from '../report/action-entry.ts'
 import { buildOverview, formatRunDate } from '../report/overview.ts'
 import { collectCaveats, type Run } from '../report/read-run.ts'
+import { renderTerminal } from '../report/section.ts'
 import { dedupeCaveats, describeCaveat, findCaveats } from '../verdict/caveats.ts'
 import {
   describePerson,
@@ -21,17 +24,17 @@ import {
   type Role,
   requireSigners,
 } from '../verdict/record/signature.ts'
-import { collectRuns } from './ci/collect-runs.ts'
 import { FROM } from './history.ts'
 import { KINDS } from './kinds.ts'
-import { print } from './print.ts'
+import { print, printText } from './print.ts'
 import { printAudit } from './print-audit.ts'
 import { PROJECT } from './project-option.ts'
 
-const signers = () =>
-  new Option('--signers <file>', 'who may sign: an allowed signers file of ssh-keygen').argParser(
-    requireSigners,
-  )
+const signers = (more = '') =>
+  new Option(
+    '--signers <file>',
+    `who may sign: an allowed signers file of ssh-keygen${more}`,
+  ).argParser(requireSigners)
 
 const since = () =>
   new Option('--since <date>', 'the first day, such as 2026-10-01')
@@ -60,8 +63,10 @@ export function evidenceCommand(): Command {
     .action(verify)
   evidence
     .command('collect')
-    .description("download the period's runs from the CI artifacts of your default branch")
-    .argument('<source>', 'github:OWNER/REPOSITORY, or gitlab:GROUP/PROJECT')
+    .description(
+      "download the period's runs from your CI system, and record the nights that it lacks",
+    )
+    .argument('<source>', 'github:OWNER/REPOSITORY, gitlab:GROUP/PROJECT, or a bucket with runs')
     .addOption(since())
     .option('--out <folder>', 'the folder for the runs', 'reports')
     .action(collect)
@@ -76,13 +81,14 @@ export function evidenceCommand(): Command {
         .argParser(parseDate)
         .default(new Date().toISOString().slice(0, 10), 'today'),
     )
-    .addOption(signers())
+    .addOption(signers(" (default: the project's allowed_signers)"))
     .option('--out <file>', 'where to write the report', 'reports/audit-report.html')
     .addOption(
       new Option('--archive <file>', 'write a signed .tar.gz with its runs').conflicts('out'),
     )
     .option('--key <file>', 'your SSH key, which signs the archive')
     .option('--operator <person>', 'who signs the archive: "Ada Lovelace <ada@example.com>"')
+    .option('--prune', 'then delete the earlier collected runs that the report does not need')
     // Only this command plans runs, so only it loads the planners and the sandbox.
     .action(async (options) => (await import('./audit.ts')).writeAuditReport(options))
   return evidence
@@ -102,13 +108,26 @@ async function sign(folder: string, { key, as: role, operator }: SignOptions): P
     return
   }
   const signer = { key, role, name: operator }
-  const { hash, review, revisions } = await signRun(folder, KINDS, signer)
+  const { hash, run, review, revisions } = await signRun(folder, KINDS, signer)
+  print(...describeReview(review))
   print(`${chalk.green('✓')} signed as ${role}; the hash of SHA256SUMS is ${hash}`)
   print(...revisions.map(formatRevision))
   const { approver, actions } = review
   if (role === 'operator' && approver !== '') print(`· ${approver} has to sign --as approver`)
-  const open = actions.filter(({ owner, due }) => owner === '' || due === '').length
-  if (open > 0) print(`· corrective actions in ${REVIEW} without an owner or a due date: ${open}`)
+  if (actions.some(({ action }) => action === ''))
+    printText(...renderTerminal(listEntrySections(run)))
+}
+
+/** Says what was read from a review, so that its author notices a misunderstanding. */
+function describeReview(review: Review): readonly string[] {
+  const fields = (Object.keys(LABELS) as (keyof Fields)[])
+    .filter((key) => review[key] !== '' || key === 'approver')
+    .map((key) => `${LABELS[key]}: ${review[key] || 'none'}`)
+  const rows = review.actions.flatMap(({ failure, action, owner, due }) => [
+    `Finding: ${failure}`,
+    `  action: ${action || 'none'}; owner: ${owner || 'none'}; due: ${due || 'none'}`,
+  ])
+  return [`${REVIEW} says:`, ...[...fields, ...rows].map((line) => `  ${line}`)]
 }
 
 const formatRevision = (revision: Revision): string =>
@@ -137,7 +156,7 @@ function printSkippedChecks(runs: readonly Run[]): void {
 }
 
 async function verify(folder: string, { signers }: { readonly signers: string }): Promise<void> {
-  if (existsSync(folder) && realpathSync(signers).startsWith(`${realpathSync(folder)}/`)) {
+  if (existsSync(folder) && realpathSync(signers).startsWith(`${findEvidenceRoot(folder)}/`)) {
     throw new WrongInput(
       `${signers} is part of the evidence, so it cannot prove who signed that evidence; get the public keys directly from the signers`,
     )
@@ -156,14 +175,23 @@ async function verify(folder: string, { signers }: { readonly signers: string })
     `The drill took place on ${formatRunDate(run.file)}.`,
     `${good} ${describePerson(operator, true)} has signed as operator`,
     approver === ''
-      ? '· no approval was required'
+      ? review.mistakes[0]
+        ? '· nobody has approved it'
+        : '· no approval was required'
       : `${good} ${describePerson(approver, true)} has approved it`,
+    ...review.mistakes.map((text) => `${chalk.yellow('?')} unclear: ${text}`),
     `${good} no file was changed; the hash of SHA256SUMS is ${hashChecksumFile(folder)}`,
   )
   printJudgement(revisions)
   printSkippedChecks([run])
   print('', `What the run shows: ${summarizeRun(run)}`)
   printPage(await writeRunPage(verified, true))
+}
+
+/** Returns the folder of a run, or that of the unpacked archive around it. */
+function findEvidenceRoot(path: string): string {
+  const around = resolve(realpathSync(path), '../..')
+  return isArchive(around) ? around : realpathSync(path)
 }
 
 async function printArchive(path: string, signers: string): Promise<void> {
@@ -207,10 +235,12 @@ function parseDate(text: string): string {
   throw new InvalidArgumentError('Write it like 2026-10-01.')
 }
 
-async function collect(source: string, options: Readonly<{ since: string; out: string }>) {
-  const { downloaded, present, skipped } = await collectRuns(source, options.since, options.out)
+async function collect(source: string, { since, out }: Readonly<{ since: string; out: string }>) {
+  const { downloaded, present, missing } = /^git(hub|lab):/.test(source)
+    ? await (await import('./ci/collect-runs.ts')).collectRuns(source, since, out)
+    : await (await import('./ci/collect-records.ts')).collectRecords(source, since, out)
   print(
-    `${count(downloaded, 'run')} downloaded into ${options.out}, ${present} already there, and ${skipped} skipped`,
+    `${count(downloaded, 'run')} downloaded into ${out}, ${present} already there, and ${missing} missing`,
   )
 }
 

@@ -81,10 +81,7 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['report --metrics drill.prom'],
   ],
   history: [['history'], ['history full-restore']],
-  evidence: [
-    ['evidence sign reports/latest', 'write the review form'],
-    ['evidence report --signers allowed_signers'],
-  ],
+  evidence: [['evidence sign reports/latest', 'write the review form'], ['evidence report']],
   'evidence sign': [
     ['evidence sign reports/latest --operator "Ada Lovelace <ada@example.com>"'],
     ['evidence sign reports/latest --key ~/.ssh/id_ed25519'],
@@ -94,9 +91,10 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   'evidence collect': [
     ['evidence collect github:acme/vault-dr'],
     ['evidence collect gitlab:platform/vault-dr --since 2026-07-01'],
+    ['evidence collect s3://my-drill-records/'],
   ],
   'evidence report': [
-    ['evidence report --signers allowed_signers'],
+    ['evidence report'],
     ['evidence report --since 2026-10-01 --until 2026-12-31 --out reports/q4.html'],
     ['evidence report --archive reports/q4.tar.gz --key ~/key --operator ada@example.com'],
   ],

@@ -165,9 +165,7 @@ test('the audit report shows both numbers of a flaky pass', async () => {
     sentences: expect.arrayContaining([expect.stringMatching(/was flaky.* 7.* s in the first/)]),
   })
   cpSync(join(folder, 'run.json'), join(folder, 'SHA256SUMS'))
-  expect(renderAuditPage(audit, { locate: () => '', hasSigners: false })).toMatch(
-    /1 of 2 attempts.*worst: 7/,
-  )
+  expect(renderAuditPage(audit, { locate: () => '' })).toMatch(/1 of 2 attempts.*worst: 7/)
 })
 
 test.each([

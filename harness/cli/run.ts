@@ -6,6 +6,7 @@ import { type PreparedRun, runAll } from '../drill/suite/run-all.ts'
 import { prepareReview } from '../evidence/sign.ts'
 import { joinReason } from '../lib/sentence.ts'
 import { loadProject, type Project } from '../project/project.ts'
+import { isFinding } from '../report/action-entry.ts'
 import { announce, readNotifyAddress } from '../report/announce.ts'
 import { describePass } from '../report/passes.ts'
 import { readRun } from '../report/read-run.ts'
@@ -94,7 +95,8 @@ async function runInSandbox(
   if (options.operator !== undefined) await prepareReview(run, KINDS, options.operator)
   const report = await writeOwnReport(run, signal)
   const layout = { columns: process.stdout.columns, isVerbose: options.verbose }
-  printText(...describeSummary(run, layout), `report ${report}`)
+  const advice = isFinding(run) && !process.env.CI ? [QUICK_ADVICE] : []
+  printText(...describeSummary(run, layout), ...advice, `report ${report}`)
   await live?.finish(run)
   // Only the merged report sends a notification, not each shard.
   if (missing === undefined) await announce(run, address)
@@ -111,6 +113,9 @@ async function runInSandbox(
   })
   return { ...run.file, scenarios: results, folder: path, report }
 }
+
+const QUICK_ADVICE =
+  'The audit report counts this failure. While you work on a page, add --quick, which it ignores.'
 
 /** Runs the jobs that have no result yet, and prints their progress. */
 async function runAndShow(work: PreparedRun, options: Options, signal: AbortSignal) {

@@ -15,7 +15,7 @@ const { archive, options, AUTHOR, UNPACKED, written, sh, verify, copy } = await 
 
 /** Lists the links of a page to other files. */
 const listLinks = (page: string) =>
-  new Set([...page.matchAll(/<a href="([^"#][^"]*)"/g)].map(([, link = '']) => link))
+  new Set([...page.matchAll(/<a href="([^"#]+)/g)].map(([, link = '']) => link))
 
 describe('an archive', { timeout: 60_000 }, () => {
   test('has the signed runs, and is verified packed and unpacked', async () => {
@@ -88,6 +88,25 @@ describe('an archive', { timeout: 60_000 }, () => {
     })
   })
 
+  test("is verified with the project's list of signers, and needs one", async () => {
+    const without = options.toSpliced(options.indexOf('--signers'), 2)
+    const report = (...more: string[]) => callDrill(['evidence', 'report', ...without, ...more])
+    const out = ['--out', join(home, 'page.html')]
+    expect(await report(...out)).toMatchObject({
+      status: 1,
+      stdout: expect.stringMatching(/RTO of the cluster: not measured.*no list of allowed/s),
+    })
+    expect((await report('--archive', join(home, 'a.tar.gz'), ...AUTHOR)).status).toBe(64)
+    sh('cp "$SIGNERS" .', options[options.indexOf('--project') + 1] as string)
+    expect((await report(...out)).status).toBe(0)
+  })
+
+  test('gives no list of signers to one of its runs', async () => {
+    const folder = copy(UNPACKED)
+    const [run = ''] = sh('cp "$SIGNERS" .; ls -d runs/*', folder).split('\n')
+    expect((await verify(join(folder, run), join(folder, 'allowed_signers'))).status).toBe(64)
+  })
+
   test('needs a key', async () => {
     const refused = await callDrill(['evidence', 'report', ...options, '--archive', archive])
     expect(refused).toMatchObject({ status: 64, stderr: expect.stringContaining('--key FILE') })
@@ -96,7 +115,9 @@ describe('an archive', { timeout: 60_000 }, () => {
   test('links to the report of each run', () => {
     const page = readFileSync(join(home, UNPACKED, 'audit-report.html'), 'utf8')
     const runs = readdirSync(join(home, UNPACKED, 'runs'))
-    expect(listLinks(page)).toEqual(new Set(runs.map((name) => `runs/${name}/report.html`)))
+    expect(listLinks(page)).toEqual(new Set(runs.map((name) => `audit-report-runs/${name}.html`)))
+    for (const link of listLinks(page))
+      expect(readFileSync(join(home, UNPACKED, link), 'utf8')).not.toContain('not verified')
   })
 
   test('to whose row another version gave another status says so', async () => {

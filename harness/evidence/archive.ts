@@ -1,8 +1,10 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { readCodeVersion } from '../lib/code-version.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { ACTION_FILE } from '../project/file-names.ts'
+import type { Run } from '../report/read-run.ts'
 import { writePages } from '../report/report.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { readJson, readText } from '../verdict/record/files.ts'
@@ -15,14 +17,12 @@ import {
   requireEmail,
   signList,
 } from '../verdict/record/signature.ts'
-import { type Audit, buildAudit, nameProblem } from './audit.ts'
-import { renderAuditPage } from './audit-page.ts'
+import { type Audit, buildAudit, hasSameTable, nameProblem, rebuildAudit } from './audit.ts'
 import { readDrills } from './drills.ts'
 import { extract } from './extract.ts'
 import { MANIFEST, Manifest } from './manifest.ts'
 import { isPackedFrom, pack } from './pack.ts'
-import { locate, writeAuditPages } from './pages.ts'
-import { describeAttempts } from './row.ts'
+import { renderAuditPages, savePages, writeAuditPages } from './pages.ts'
 import { findLeaks } from './sign.ts'
 import { isInvalid, type VerifiedRun } from './verify.ts'
 
@@ -33,11 +33,11 @@ import { isInvalid, type VerifiedRun } from './verify.ts'
  * @throws {WrongInput} if an unsigned run that the report needs contains a secret, or signing fails
  */
 export async function writeArchive(file: string, full: Audit, signing: Signing): Promise<void> {
-  const { key, author, signers } = signing
+  const { key, author, signers, actionFile } = signing
   requireEmail(author)
   const audit = dropUnneededRuns(dropInvalidRuns(full))
   using temporary = makeTemporaryFolder()
-  const { period, policy, unreadable, invalid } = audit
+  const { period, policy } = audit
   const root = join(temporary.path, `audit-${period.since}-to-${period.until}`)
   mkdirSync(root)
   // The runs of a quarter have gigabytes, so they are packed from where they are.
@@ -51,21 +51,19 @@ export async function writeArchive(file: string, full: Audit, signing: Signing):
         ofRuns.set(join(locate(run), name), join(run.folder, name))
     }
   }
+  if (existsSync(actionFile)) ofRuns.set(ACTION_FILE, actionFile)
+  const { hasSigners: _, ...context } = audit.context
   const statuses = audit.rows.map(({ status }) => status)
-  const inputs = { code: readCodeVersion(), period, author, policy, statuses, unreadable, invalid }
+  const inputs = { code: readCodeVersion(), period, author, policy, statuses, ...context }
   const manifest: Manifest = { format: FORMAT, ...inputs }
   writePages(root, {
     [MANIFEST]: `${JSON.stringify(manifest)}\n`,
     'README.md': readText(join(import.meta.dirname, 'archive-readme.md')),
-    'audit-report.html': renderAuditPage(audit, {
-      locate,
-      hasSigners: signers !== undefined,
-      author,
-    }),
   })
+  await savePages(root, renderAuditPages(audit, { author }))
   readJson(join(root, MANIFEST), Manifest) // never sign what no version can open
   signList(root, 'operator', key, ofRuns)
-  const problem = signers && checkSigner(root, 'operator', author, signers)
+  const problem = checkSigner(root, 'operator', author, signers)
   if (problem)
     throw new WrongInput(
       `the archive was not written, because its signature would fail verification: ${problem}`,
@@ -78,27 +76,30 @@ type Signing = {
   readonly key: string
   readonly author: string
   /** The path of a list of allowed signers. */
-  readonly signers?: string | undefined
+  readonly signers: string
+  /** The path of the project's corrective actions, which may not exist. */
+  readonly actionFile: string
 }
 
+/** Returns the folder of a run in an archive. */
+const locate = ({ folder }: Run): string => `runs/${basename(folder)}`
+
 function dropInvalidRuns(audit: Audit): Audit {
-  const { drills, policy, period, unreadable } = audit
+  const { drills } = audit
   if (!drills.some(isInvalid)) return audit
   const valid = drills.filter((drill) => !isInvalid(drill))
-  return buildAudit(valid, policy, period, unreadable, drills.filter(isInvalid).map(nameProblem))
+  return rebuildAudit(audit, valid, { invalid: drills.filter(isInvalid).map(nameProblem) })
 }
 
 /** Drops earlier runs and unsigned passes, unless the table would change without them. */
 function dropUnneededRuns(audit: Audit): Audit {
-  const { runs, findings, policy, period, unreadable, invalid } = audit
+  const { runs, findings } = audit
   const isNeeded = (drill: VerifiedRun) =>
     drill.isSigned ||
     drill.run.file.exitCode !== 0 ||
     findings.some(({ closedBy }) => closedBy === drill)
-  const small = buildAudit(runs.filter(isNeeded), policy, period, unreadable, invalid)
-  const summarize = ({ rows }: Audit) =>
-    rows.map((row) => [row.status, row.sentences, describeAttempts(row)]).join()
-  return summarize(small) === summarize(audit) ? small : audit
+  const small = rebuildAudit(audit, runs.filter(isNeeded))
+  return hasSameTable(small, audit) ? small : audit
 }
 
 /** Nobody has signed the other files of an unsigned run, and the audit does not need them. */
@@ -153,8 +154,8 @@ const PACKED_AGAIN =
   'the archive was packed again, so another program may unpack other files. Unpack it, and verify that folder'
 
 async function deriveReport(root: string, drills: readonly VerifiedRun[], manifest: Manifest) {
-  const { policy, period, unreadable, invalid, author } = manifest
-  const audit = buildAudit(drills, policy, period, unreadable, invalid)
+  const { policy, period, unreadable, invalid, entries = [], collections = [], author } = manifest
+  const audit = buildAudit(drills, policy, period, { unreadable, invalid, entries, collections })
   return { audit, page: await writeAuditPages(root, audit, author) }
 }
 

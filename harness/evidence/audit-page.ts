@@ -1,8 +1,9 @@
 import { readCodeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
-import { joinReason, toSentence } from '../lib/sentence.ts'
+import { toSentence } from '../lib/sentence.ts'
 import { buildOverview } from '../report/overview.ts'
 import type { Run } from '../report/read-run.ts'
+import type { ScenarioRun } from '../report/run-kind.ts'
 import { renderHtml } from '../report/section.ts'
 import {
   encodeLink,
@@ -16,9 +17,11 @@ import { describeLimitation, isMinorReplacement, isSetup } from '../verdict/cave
 import { DEFAULT_SOURCE } from '../verdict/record/objectives.ts'
 import { describePerson, hashChecksumFile } from '../verdict/record/signature.ts'
 import { type Audit, summarizeAudit } from './audit.ts'
-import type { Finding } from './corrective-actions.ts'
+import { type Finding, summarizeFinding } from './corrective-actions.ts'
 import { countsAsEvidence } from './drills.ts'
+import { describeCommit, type Entry } from './entries.ts'
 import { renderFirstPage } from './first-page.ts'
+import { describeConclusion, type Gap } from './gaps.ts'
 import { formatDay, getDay } from './period.ts'
 import { isGivenFile } from './proofs.ts'
 import {
@@ -33,40 +36,42 @@ import { ABOUT_STANDARDS } from './standards.ts'
 import type { VerifiedRun } from './verify.ts'
 
 type Options = {
-  /** Returns the folder of a run, relative to the page. */
+  /** Returns the path of a run's report, relative to the page. */
   readonly locate: (run: Run) => string
-  /** Whether the runs were verified with a list of allowed signers. */
-  readonly hasSigners: boolean
   /** Who signs the archive of this report. */
   readonly author?: string
   /** Whether `evidence verify` writes the page, after it has verified that archive. */
   readonly isVerified?: boolean
 }
 
-type Link = (drill: VerifiedRun) => Html
+/** Links to the report of a run, by its date, or to the details of one of its scenarios. */
+type Link = (drill: VerifiedRun, details?: ScenarioRun) => Html
+
+/** A quarter has about 90 nights. Only those that a reader may ask about are in the table of runs. */
+export const listRuns = ({ runs, named }: Audit): readonly VerifiedRun[] =>
+  runs.filter((drill) => {
+    const { result, qualified } = buildOverview(drill.run)
+    const isPlain = result === 'passed' && !qualified[0] && !drill.run.file.code.isChanged
+    return !isPlain || named.has(drill) || drill.review.approver !== ''
+  })
 
 /** Renders the audit report. Its first page stands alone, and the others support it. */
 export function renderAuditPage(audit: Audit, options: Options): string {
-  const { locate, hasSigners, author, isVerified } = options
-  const { rows, runs, findings, period, policy, clauses } = audit
+  const { locate, author, isVerified } = options
+  const { rows, runs, findings, period, policy, clauses, gaps, context } = audit
   const { title, sentence } = summarizeAudit(audit)
   const { commit, isChanged } = readCodeVersion()
   const when = `${formatDay(period.since)} to ${formatDay(period.until)}`
-  const link: Link = (drill) => {
+  const link: Link = (drill, details) => {
     const day = formatDay(getDay(drill))
     if (!countsAsEvidence(drill)) return html`${day} (not signed)`
-    return html`<a href="${encodeLink(locate(drill.run))}/report.html">${day}</a>`
+    const anchor = details ? `#${encodeLink(details.entry.folder)}` : ''
+    return html`<a href="${encodeLink(locate(drill.run))}${anchor}">${details ? 'Details' : day}</a>`
   }
   const signed = runs.filter(countsAsEvidence)
   const cited = [...new Set(rows.flatMap((row) => row.evidence))]
-  // A quarter has about 90 nights. Only those that a reader may ask about are listed.
-  const named = [...cited, ...findings].map(({ drill }) => drill)
-  const listed = runs.filter((drill) => {
-    const { result, qualified } = buildOverview(drill.run)
-    const isPlain = result === 'passed' && !qualified[0] && !drill.run.file.code.isChanged
-    return !isPlain || named.includes(drill) || drill.review.approver !== ''
-  })
-  const notes = [sentence, describeClauses(clauses), !hasSigners && 'The signers are not verified.']
+  const listed = listRuns(audit)
+  const notes = [sentence, describeClauses(clauses)]
   const scope = [
     ['Organization', policy.organization ?? 'not stated'],
     ['System', policy.system ?? 'not stated'],
@@ -87,7 +92,7 @@ ${renderPart(
   ['Scenario', 'Newest result', 'Runs passed', 'Evidence'],
   audit.otherScenarios.map(({ drill, scenario: { entry, verdict }, passed }) => [
     html`<b>${verdict.name}</b><small>${verdict.title}</small>`,
-    html`<b class="${entry.result}">${entry.result}</b><small>${joinReason(verdict)}</small>`,
+    html`<b class="${entry.result}">${entry.result}</b><small>${toSentence(verdict.because)}</small>`,
     passed,
     link(drill),
   ]),
@@ -99,6 +104,11 @@ ${renderPart(
   findings.map((each) => tabulateFinding(each, link)),
 )}
 ${renderPart(
+  'Runs that could not be collected',
+  ['Date', 'Gap', ...ACTION_COLUMNS.slice(1), 'Status'],
+  gaps.map(tabulateGap),
+)}
+${renderPart(
   'Standards',
   ['Clause', 'It requires', 'Evidence'],
   clauses.map((each) => tabulateClause(each, link)),
@@ -107,12 +117,18 @@ ${clauses.length > 0 && html`<p>${ABOUT_STANDARDS}</p>`}
 ${renderPart(
   'Runs',
   ['Date', 'Run', 'Result', 'Operator', 'Approver'],
-  listed.map((each) => tabulateRun(each, link, hasSigners)),
+  [
+    ...context.invalid.map(({ id, why }) => [
+      '',
+      id,
+      html`<span class="failed">Invalid</span><small>${why}</small>`,
+      'none',
+      'none',
+    ]),
+    ...listed.map((each) => tabulateRun(each, link)),
+  ],
 )}
-${describeUnlisted(
-  runs.filter((each) => !listed.includes(each)),
-  hasSigners,
-)}
+${describeUnlisted(runs.filter((each) => !listed.includes(each)))}
 ${cited.length > 0 && html`<h2>What was tested</h2>${cited.map((each) => renderConditions(each, link, rows))}`}
 <h2>Limitations</h2>${renderHtml(listLimitations(signed.map(({ run }) => run)))}
 <footer>This report was written by vault-drill at commit ${commit}${isChanged && ', with changes'}. ${describeSource(options)}</footer>`
@@ -151,10 +167,10 @@ const renderSignOff = (author: string | undefined): Html =>
 <p><span>${author}</span>Prepared by${author ? ', and signed with their SSH key' : ': name, date and signature'}</p>
 <p><span></span>Approved by: name, date and signature</p></section>`
 
-function describeUnlisted(runs: readonly VerifiedRun[], hasSigners: boolean) {
+function describeUnlisted(runs: readonly VerifiedRun[]) {
   const bySigner = Map.groupBy(runs, (drill) =>
     countsAsEvidence(drill)
-      ? `signed by ${describePerson(drill.review.operator, hasSigners)}`
+      ? `signed by ${describePerson(drill.review.operator, true)}`
       : 'unsigned',
   )
   const groups = [...bySigner].map(([signer, same]) => `${same.length} ${signer}`).join('; ')
@@ -169,6 +185,7 @@ const HEAD = html`<meta http-equiv="Content-Security-Policy" content="default-sr
 body > p + p, p + table, table + p { margin-top: 0.75rem }
 li, p { max-width: 52rem }
 td a { white-space: nowrap }
+td small { overflow-wrap: anywhere }
 td a + small { display: block; white-space: normal; overflow-wrap: anywhere }
 .heading { font-size: 1.5rem; font-weight: 600 }
 header dl { display: flex; flex-wrap: wrap; gap: 0.25rem 2.5rem; margin: 0.25rem 0 1rem; padding-bottom: 0.75rem; border-bottom: 2px solid var(--text) }
@@ -220,9 +237,11 @@ function tabulateRow(row: Row, link: Link) {
   return [
     html`<b>${title}</b><small>${terms.filter(Boolean).join(' · ')}</small>`,
     html`<b class="${status === 'met' ? 'met' : 'missed'}">${status}</b>`,
-    sentences.map((text, i) =>
-      i > 0 && status === 'met' ? html`<small>${text}</small>` : html`<div>${text}</div>`,
-    ),
+    status === 'not met' && demand && evidence[0]
+      ? renderFailure(sentences, evidence[0], link)
+      : sentences.map((text, i) =>
+          i > 0 && status === 'met' ? html`<small>${text}</small>` : html`<div>${text}</div>`,
+        ),
     describeAttempts(row).map((text) => html`<div>${text}</div>`),
     evidence.map(
       ({ drill, scenario }) =>
@@ -231,16 +250,59 @@ function tabulateRow(row: Row, link: Link) {
   ]
 }
 
-function tabulateFinding(finding: Finding<VerifiedRun>, link: Link) {
-  const { drill, closedBy, wasRepeated } = finding
-  const how = wasRepeated ? 'by a run that passed' : 'in a signed review, without a new run,'
-  const status = closedBy
-    ? html`<b class="met">closed</b> ${how} on ${link(closedBy)}`
-    : html`<b class="inconclusive">open</b>`
-  return [link(drill), ...tabulateAction(finding), status]
+/** Shows the first sentence of a failure. An unsigned run gets no report, so its details are folded. */
+function renderFailure(
+  [first, ...rest]: readonly string[],
+  { drill, scenario }: Sample,
+  link: Link,
+) {
+  if (countsAsEvidence(drill)) return html`${first} ${link(drill, scenario)}`
+  return html`${first}${rest[0] && html`<details><summary>Details</summary>${rest.join(' ')}</details>`}`
 }
 
-function tabulateRun(drill: VerifiedRun, link: Link, hasSigners: boolean) {
+const CLOSED_WITH = {
+  pass: 'by a run that passed on',
+  review: 'in a signed review, without a new run, on',
+  entry: 'by its entry, without a new run',
+}
+
+function tabulateFinding(finding: Finding<VerifiedRun>, link: Link) {
+  const { drill, drills, failed, closedBy, closedWith, entries } = finding
+  const status =
+    closedBy && closedWith
+      ? html`<b class="met">closed</b> ${CLOSED_WITH[closedWith]} ${closedWith !== 'entry' && link(closedBy)}`
+      : html`<b class="inconclusive">open</b>`
+  const [scenario] = drill.run.scenarios.filter((each) => failed.includes(each))
+  const sentences = [toSentence(summarizeFinding(finding)), toSentence(finding.failure)]
+  const isReviewed = finding.action !== '' || entries.length === 0
+  const reviewed = isReviewed ? [tabulateAction(finding).slice(1)] : []
+  return [
+    drills.map((each) => html`<div>${link(each)}</div>`),
+    scenario ? renderFailure([...new Set(sentences)], { drill, scenario }, link) : finding.failure,
+    ...stack([...reviewed, ...entries.map(tabulateEntry)]),
+    status,
+  ]
+}
+
+/** Returns the cells of the action, the owner and the due date. */
+const tabulateEntry = (entry: Entry): readonly (Html | string)[] => [
+  html`${[entry.cause, entry.action].filter(Boolean).map(toSentence).join(' ')}<small>${describeCommit(entry)}</small>`,
+  entry.owner,
+  entry.due,
+]
+
+/** Puts several rows into one. */
+const stack = (rows: readonly (readonly (Html | string)[])[]) =>
+  (rows[0] ?? []).map((_, i) => rows.map((row) => html`<div>${row[i]}</div>`))
+
+const tabulateGap = (gap: Gap) => [
+  formatDay(gap.day),
+  html`${toSentence(`${gap.problem}; ${describeConclusion(gap)}`)}<small>ID ${gap.id}</small>`,
+  ...(gap.entry ? tabulateEntry(gap.entry) : Array(3).fill('not stated')),
+  gap.isOpen ? html`<b class="inconclusive">open</b>` : html`<b>explained</b>`,
+]
+
+function tabulateRun(drill: VerifiedRun, link: Link) {
   const { run, review, revisions } = drill
   const { result, title, qualified } = buildOverview(run)
   const counts = countsAsEvidence(drill)
@@ -258,10 +320,10 @@ function tabulateRun(drill: VerifiedRun, link: Link, hasSigners: boolean) {
   ]
   return [
     link(drill),
-    html`${run.file.suite ?? run.file.asked.join(', ')}<small>${[...new Set(run.scenarios.map(describeOrigin))].join('; ')}</small>`,
+    html`${run.file.suite ?? run.file.asked.join(', ')}<small>${run.file.id}</small><small>${[...new Set(run.scenarios.map(describeOrigin))].join('; ')}</small>`,
     html`<span class="${result}">${title}</span>${notes.map((note) => note && html`<small>${note}</small>`)}`,
     ...[review.operator, review.approver].map((person) =>
-      counts && person ? describePerson(person, hasSigners) : 'none',
+      counts && person ? describePerson(person, true) : 'none',
     ),
   ]
 }

@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { bad } from '../../tests/records/spoil.ts'
 import { callDrill } from '../../tests/support/call-drill.ts'
@@ -131,6 +131,7 @@ describe('after a restore', async () => {
       'a report and a list of signers',
       { files: { ...files, 'reports/a.html': '', allowed_signers: '' } },
     ],
+    ['a corrective action', { files: { ...files, 'corrective-actions.yaml': '' } }],
     ['an allowed refusal', { runbook: { ...runbook, 'may-be-refused': ['CreateAlias *'] } }],
     ['an allowed failure', { runbook: { ...runbook, 'may-fail': { './other.sh': [1] } } }],
     [
@@ -445,6 +446,80 @@ test('a project that names its backups has a row for their restore', async () =>
   const tested = await drill('snapshot', '08-03', team)
   expect((await audit([tested], team)).Restore).toMatch(/^met: Restore: 7.76 s/)
   expect((await audit([await drill('snapshot', '08-03')], team)).Restore).toMatch(/^system changed/)
+})
+
+describe('the RPO of a project that names its backups', async () => {
+  const backups = { every: '30min', location: 's3://acme/' }
+  const team = { ...requiring('scenarios: [full-restore]'), backups }
+  const [restore, gaps] = [
+    await drill('restore', '08-18', team),
+    await drill('gaps', '09-01', team),
+  ]
+  const UNMEASURED = /^not measured: .*Run "vault-drill snapshot rpo", and sign the run.$/
+
+  test.each<[string, VerifiedRun[], RegExp]>([
+    ['needs a measurement', [restore], UNMEASURED],
+    ['needs a signed one', [restore, unsigned(gaps)], UNMEASURED],
+    ['needs one of its own location', [restore, await drill('gaps', '09-01')], UNMEASURED],
+    ['is met with the real gap', [restore, gaps], /^met: .*RPO: 1 h/],
+  ])('%s', async (_, drills, says) => {
+    const { RPO, Plan, RTO } = await audit(drills, team)
+    expect([RPO, Plan, RTO]).toEqual([says, says, MET].map((each) => expect.stringMatching(each)))
+  })
+
+  test('is still missed by the stated interval', async () => {
+    const slow = { ...team, backups: { ...backups, every: '3h' } }
+    expect((await audit([restore], slow)).RPO).toMatch(/^not met/)
+  })
+})
+
+describe('a project with a runbook of its own', () => {
+  const owning = (name: string, more?: Settings) => ({
+    runbook: { procedures: { [name]: 'a.md' } },
+    files: { 'a.md': '# Ours\n\n```sh\ntrue\n```\n' },
+    evidence: { standards: ['soc2'] },
+    ...more,
+  })
+
+  test.each([
+    ['start-nodes', /^not measured: .*built-in restore-cluster, but the team has its own runbook/],
+    ['restore-cluster', /^met: .*The team's own restore-cluster, and the built-in backup ran/],
+    ['check-backup', /^met: .*The built-in .* ran, and no procedure of the team/],
+  ])('that has %s', async (name, says) => {
+    const { RTO, RPO } = await audit([await drill('restore', '08-18', owning(name))], owning(name))
+    expect([RTO, RPO]).toEqual(Array(2).fill(expect.stringMatching(says)))
+  })
+
+  test('has evidence of a tested recovery while another row is open', async () => {
+    const team = owning('restore-cluster', { backups: { every: '30min', location: 's3://acme/' } })
+    const policy = await readPolicy(loadProject(writeProject(home, team)), PLANNERS)
+    const { clauses, isMet } = buildAudit([await drill('restore', '08-18', team)], policy, PERIOD)
+    expect([isMet, ...clauses.map(({ evidence }) => Boolean(evidence))]).toEqual([
+      false,
+      true,
+      false,
+    ])
+  })
+})
+
+test('a night that could not be collected is an attempt, and proves nothing', async () => {
+  const night = { job: 'drill', isNight: true, conclusion: 'success' }
+  const expected = [
+    { ...night, id: 'a', at: '2026-08-17T03:17:00.000Z', problem: 'it has expired' },
+    { ...night, id: 'b', at: '2026-08-18T03:17:00.000Z', folder: basename(restored.run.folder) },
+    {
+      ...night,
+      id: 'c',
+      at: '2026-08-19T03:17:00.000Z',
+      job: 'backups',
+      problem: 'it has expired',
+    },
+  ]
+  const collections = [{ format: 4, source: '', lastNumbers: {}, expected, ...PERIOD } as const]
+  const policy = await readPolicy(loadProject(writeProject(home)), PLANNERS)
+  const judge = (...drills: VerifiedRun[]) =>
+    buildAudit(drills, policy, PERIOD, { collections }).rows[0] as Row
+  expect([countPasses(judge(restored)), judge().status]).toEqual(['1 of 2', 'not measured'])
 })
 
 test.each([
@@ -966,6 +1041,15 @@ describe('the newest real backup', async () => {
     }))
     const rows = await audit([await drill('restore', '08-18', team), read], team)
     expect('Drills' in rows).toBe(isCompared)
+  })
+
+  test("may differ as far as the project's file accepts it", async () => {
+    const [, id = ''] = /ID (\w+)/.exec((await judge(five)) ?? '') ?? []
+    const policy = await readPolicy(loadProject(writeProject(home)), PLANNERS)
+    const entry = { place: '', runs: [], differences: [id], action: '', owner: 'Ada', due: 'done' }
+    const isMet = (cause: string) =>
+      buildAudit([restored, five], policy, PERIOD, { entries: [{ ...entry, cause }] }).isMet
+    expect([isMet('A small runner'), isMet('TBD')]).toEqual([true, false])
   })
 
   test('may differ as far as a signed review accepts it', async () => {

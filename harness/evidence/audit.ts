@@ -3,48 +3,75 @@
 import { count } from '../lib/count.ts'
 import { prefer } from '../lib/prefer.ts'
 import { toSentence } from '../lib/sentence.ts'
+import { ACTION_FILE } from '../project/file-names.ts'
 import { isBuiltIn } from '../report/read-run.ts'
-import { findBackupGap } from './backup-gap.ts'
+import { readDueDay } from './action-fields.ts'
+import { findBackupGap, requireMeasuredGap } from './backup-gap.ts'
 import { listClauses } from './clauses.ts'
-import { type Finding, isFailure, listFindings } from './corrective-actions.ts'
+import type { Collection } from './collection.ts'
+import {
+  type Finding,
+  isFailure,
+  listFindings,
+  listUnexplained,
+  summarizeFinding,
+} from './corrective-actions.ts'
 import { type Demand, GENERAL, type Policy } from './demands.ts'
 import { judgeDisasterRows } from './disaster-rows.ts'
 import { countsAsEvidence, type Unreadable } from './drills.ts'
 import { addCommand } from './duties.ts'
+import { describeIncomplete, type Entry, isComplete } from './entries.ts'
+import { addLostAttempts, judgeGaps, listGaps, summarizeGaps } from './gaps.ts'
 import { getDay, isRecent, type Period } from './period.ts'
 import { isRunOf, listDisasters } from './proofs.ts'
 import { judgeRealCluster } from './real-cluster.ts'
 import { describeRevision } from './revision.ts'
-import type { Row, Sample } from './row.ts'
+import { buildRow, describeAttempts, type Row, type Sample } from './row.ts'
 import { judgeScenarioRow } from './scenario-rows.ts'
 import { isInvalid, type VerifiedRun } from './verify.ts'
 
 /** The ID of a run that does not count, and its first problem. */
 type RejectedRun = { readonly id: string; readonly why: string }
 
+/** What an audit needs besides its runs, its policy and its period. */
+export type Context = {
+  readonly unreadable: readonly Unreadable[]
+  /** The invalid runs that are not among the runs, because an archive leaves them out. */
+  readonly invalid: readonly RejectedRun[]
+  /** The corrective actions of the project's file. */
+  readonly entries: readonly Entry[]
+  readonly collections: readonly Collection[]
+  /** Whether the runs were verified with a list of allowed signers. */
+  readonly hasSigners: boolean
+}
+
 export type Audit = ReturnType<typeof buildAudit>
 
 /**
  * Judges each demand of a policy as of the last day of the period.
  * @param all every run on disk, from oldest to newest
- * @param invalid the invalid runs that are not among them, because an archive leaves them out
  */
 export function buildAudit(
   all: readonly VerifiedRun[],
   policy: Policy,
   period: Period,
-  unreadable: readonly Unreadable[] = [],
-  invalid: readonly RejectedRun[] = [],
+  given: Partial<Context> = {},
 ) {
+  const none = { unreadable: [], invalid: [], entries: [], collections: [] }
+  const context: Context = { ...none, hasSigners: true, ...given }
+  const { entries, collections, hasSigners } = context
   // An invalid run is included whatever its date, because the date may be forged.
   // An earlier unsigned pass hides nothing, and a newer version may derive other numbers from it.
   const isStale = (drill: VerifiedRun) =>
     !drill.isSigned && drill.run.file.exitCode === 0 && getDay(drill) < period.since
-  const drills = all.filter((each) =>
-    isInvalid(each) ? !isStale(each) : getDay(each) <= period.until && !isPractice(each),
-  )
+  const drills = all
+    .filter((each) =>
+      isInvalid(each) ? !isStale(each) : getDay(each) <= period.until && !isPractice(each),
+    )
+    // Anyone can make a key.
+    .map((drill) => (hasSigners ? drill : { ...drill, isSigned: false }))
   const valid = drills.filter((drill) => !isInvalid(drill))
-  const findings = listFindings(valid).filter(
+  const findings = listFindings(valid, entries).filter(
     ({ closedBy }) => closedBy === undefined || getDay(closedBy) >= period.since,
   )
   const samples = valid
@@ -54,37 +81,63 @@ export function buildAudit(
   const judge = (demand: Demand) => {
     const recent = samples.filter(({ drill }) => isRecent(drill, demand.every, period))
     const inputs = { samples, policy, period, gap: findBackupGap(recent, policy) }
-    return demand.general
+    const rows = demand.general
       ? judgeDisasterRows(demand, demand.general, inputs)
       : [judgeScenarioRow(demand, inputs)]
+    return rows.map(addCommand).map((row) => requireMeasuredGap(row, inputs.gap, policy))
   }
-  const ofDemands = policy.demands.flatMap(judge).map(addCommand)
+  const gaps = listGaps(collections, entries, valid, period)
+  const ofDemands = policy.demands
+    .flatMap(judge)
+    .map((row) => addLostAttempts(row, collections, gaps, period))
   const rows = [
     ...ofDemands,
-    ...judgeRealCluster(ofDemands, samples, policy),
-    judgeFindings(findings, period),
-    judgeRecords(drills, unreadable, invalid, period),
+    ...judgeRealCluster(ofDemands, samples, policy, entries),
+    judgeFindings(findings, entries, period),
+    ...judgeGaps(collections, gaps, period),
+    judgeRecords(drills, context, period),
   ]
   const clauses = listClauses(policy.standards, rows, policy.forStandards.flatMap(judge))
-  const cited = [
-    ...rows.flatMap(({ evidence }) => evidence),
-    ...clauses.flatMap(({ evidence }) => evidence ?? []),
-    ...findings,
-  ].map(({ drill }) => drill)
-  const runs = drills.filter((drill) => getDay(drill) >= period.since || cited.includes(drill))
+  const otherScenarios = listOtherScenarios(finished, policy, period)
+  const named = new Set([
+    ...[
+      ...rows.flatMap(({ evidence }) => evidence),
+      ...clauses.flatMap(({ evidence }) => evidence ?? []),
+      ...otherScenarios,
+    ].map(({ drill }) => drill),
+    ...findings.flatMap((each) => [...each.drills, ...(each.closedBy ? [each.closedBy] : [])]),
+    ...listRejected(drills),
+    ...drills.filter(({ revisions }) => revisions.some((each) => each.isOtherResult)),
+  ])
+  const runs = drills.filter((drill) => getDay(drill) >= period.since || named.has(drill))
   return {
     policy,
     period,
     rows,
     clauses,
-    otherScenarios: listOtherScenarios(finished, policy, period),
+    otherScenarios,
     findings,
+    gaps,
+    /** The runs that a row, a clause or a finding names. */
+    named,
     runs,
     drills,
-    unreadable,
-    invalid,
+    context,
     isMet: rows.every(({ status }) => status === 'met'),
   }
+}
+
+/** Builds the same audit from other runs. */
+export const rebuildAudit = (
+  { policy, period, context }: Audit,
+  drills: readonly VerifiedRun[],
+  change: Partial<Context> = {},
+): Audit => buildAudit(drills, policy, period, { ...context, ...change })
+
+export function hasSameTable(a: Audit, b: Audit): boolean {
+  const summarize = ({ rows }: Audit) =>
+    rows.map((row) => [row.status, row.sentences, describeAttempts(row)]).join()
+  return summarize(a) === summarize(b)
 }
 
 const isPractice = ({ run: { scenarios } }: VerifiedRun): boolean =>
@@ -110,16 +163,31 @@ function isOfRow({ general, proofs }: Demand, run: Sample['scenario'], policy: P
 }
 
 /** A failure must be closed. Any other finding may stay open until its due date. */
-function judgeFindings(findings: readonly Finding<VerifiedRun>[], { until }: Period): Row {
+function judgeFindings(
+  findings: readonly Finding<VerifiedRun>[],
+  entries: readonly Entry[],
+  { until }: Period,
+): Row {
   const open = findings.filter(({ closedBy }) => closedBy === undefined)
-  const problems = open.flatMap(({ failed, failure, id, due, hasPassed }) => {
-    if (hasPassed)
-      return `Passed again, but no signed review explains the failure (ID ${id}): ${failure}`
+  const problems = open.flatMap((finding) => {
+    const { failed, id, hasPassed } = finding
+    const failure = summarizeFinding(finding)
+    if (hasPassed) {
+      const runs = listUnexplained(finding).map(({ run }) => run.file.id)
+      const more = runs.length > 1 ? ` and ${runs.length - 1} more` : ''
+      return `Passed again, but neither ${ACTION_FILE} nor a signed review explains the run ${runs[0]}${more} (ID ${id}): ${failure}`
+    }
     if (failed.some(isFailure)) return `Not corrected: ${failure}`
-    return Date.parse(`${due} UTC`) >= Date.parse(until)
-      ? []
-      : `Overdue, or without a due date: ${failure}`
+    const dues = [finding, ...finding.entries].map(({ due }) => readDueDay(due) ?? '')
+    if (dues.some((day) => day >= until)) return []
+    const isUnclear = finding.due !== '' && dues[0] === ''
+    return `${isUnclear ? `The due date “${finding.due}” is unclear` : 'Overdue, or without a due date'}: ${failure}`
   })
+  const isOfOpenRun = ({ runs }: Entry) =>
+    open.flatMap(listUnexplained).some(({ run }) => runs.includes(run.file.id))
+  problems.push(
+    ...entries.filter((each) => !isComplete(each) && isOfOpenRun(each)).map(describeIncomplete),
+  )
   const summary = `Findings: ${findings.length - open.length} closed, ${open.length} open and not yet due.`
   return buildRow(
     'Failures are corrected',
@@ -129,16 +197,19 @@ function judgeFindings(findings: readonly Finding<VerifiedRun>[], { until }: Per
 }
 
 /** An incomplete run may hide a failure, until a later run counts. */
+function listRejected(drills: readonly VerifiedRun[]): readonly VerifiedRun[] {
+  const newest = drills.findLastIndex(countsAsEvidence)
+  return drills.filter((drill, i) => isInvalid(drill) || (i > newest && drill.run.problems[0]))
+}
+
+const NO_SIGNERS = 'There is no list of allowed signers, so no signature proves a row'
+
 function judgeRecords(
   drills: readonly VerifiedRun[],
-  unreadable: readonly Unreadable[],
-  invalid: readonly RejectedRun[],
+  { unreadable, invalid, hasSigners }: Context,
   { since }: Period,
 ): Row {
-  const newest = drills.findLastIndex(countsAsEvidence)
-  const rejected = drills
-    .filter((drill, i) => isInvalid(drill) || (i > newest && drill.run.problems.length > 0))
-    .map(nameProblem)
+  const rejected = listRejected(drills).map(nameProblem)
   const problems = [...invalid, ...rejected].map(
     ({ id, why }) => `The run ${id} does not count: ${why}`,
   )
@@ -155,7 +226,7 @@ function judgeRecords(
   )
   return buildRow(
     'Records are intact',
-    [...problems, ...hidden],
+    [...(hasSigners ? [] : [NO_SIGNERS]), ...problems, ...hidden],
     `${revised[0] ? 'No signed file was changed' : 'No run contradicts its raw files or its signatures'}.${revised.join('')}${skipped}`,
   )
 }
@@ -166,22 +237,15 @@ export const nameProblem = ({ run }: VerifiedRun): RejectedRun => ({
   why: run.problems[0]?.text ?? '',
 })
 
-const buildRow = (title: string, problems: readonly string[], otherwise: string): Row => ({
-  title,
-  status: problems.length > 0 ? 'not met' : 'met',
-  sentences: problems.length > 0 ? problems.map(toSentence) : [otherwise],
-  evidence: [],
-  results: [],
-})
-
 /** Returns the headline of the table: its result, and the rows that decide it. */
-export function summarizeAudit({ rows, isMet, policy }: Audit) {
+export function summarizeAudit({ rows, isMet, policy, gaps }: Audit) {
   const unmet = rows.filter(({ status }) => status !== 'met')
   const sentences = [...Map.groupBy(unmet, ({ status }) => status)].map(([status, same]) => {
     const titles =
       same.length > 4 ? `${same.length} rows` : same.map(({ title }) => `“${title}”`).join(', ')
     return toSentence(`${status}: ${titles}`)
   })
+  if (gaps.length > 0) sentences.push(summarizeGaps(gaps))
   const { length } = policy.untested
   if (length > 0)
     sentences.push(`Not tested by any drill: ${count(length, 'further requirement')}.`)

@@ -3,11 +3,13 @@
 import { formatMs, hours } from '../lib/time.ts'
 import type { Proof } from '../report/run-kind.ts'
 import { listHeadlinePhrases } from '../verdict/caveats.ts'
+import type { Objective } from '../verdict/record/objectives.ts'
 import type { Measurement } from '../verdict/record/verdict.ts'
 import type { Policy } from './demands.ts'
 import { countsAsEvidence } from './drills.ts'
+import { formatDay, getDay } from './period.ts'
 import { getPart } from './proofs.ts'
-import type { Sample } from './row.ts'
+import type { Row, Sample } from './row.ts'
 
 /** The time between two backups. `listing` is the `snapshot rpo` that has decided or qualified it. */
 export type BackupGap = {
@@ -15,6 +17,8 @@ export type BackupGap = {
   readonly ms: number | undefined
   readonly isMeasured: boolean
   readonly listing?: Sample | undefined
+  /** A signed measurement is long enough, and has no doubts. */
+  readonly isProven?: boolean
 }
 
 /**
@@ -45,8 +49,39 @@ export function findBackupGap(samples: readonly Sample[], policy: Policy): Backu
   })
   if (!isProof && stated.ms === undefined) return stated
   const gaps = isProof ? measured : [stated, ...measured]
-  return gaps.reduce((a, b) => (b.ms !== undefined && (a.ms === undefined || b.ms > a.ms) ? b : a))
+  const longest = gaps.reduce((a, b) =>
+    b.ms !== undefined && (a.ms === undefined || b.ms > a.ms) ? b : a,
+  )
+  return { ...longest, isProven: Boolean(isProof) }
 }
+
+/**
+ * If a project names its backups, the interval that it states can miss an RPO, but never meets it.
+ * @returns the same row, unless it shows an RPO that lacks a measured gap
+ */
+export function requireMeasuredGap(row: Row, gap: BackupGap, { backupLocation }: Policy): Row {
+  const { demand, status, sentences } = row
+  const isRpo = ({ kind, id }: Objective) => kind === 'rpo' && demand?.shown.includes(id)
+  const showsRpo =
+    demand?.general?.key === 'rpo' ||
+    demand?.proofs.some(({ objectives }) => objectives.some(isRpo))
+  if (backupLocation === undefined || gap.isProven || !showsRpo) return row
+  const results = row.results.map((each) =>
+    each.status === 'met' ? ({ ...each, status: 'not measured', time: undefined } as const) : each,
+  )
+  if (status === 'not met') return { ...row, results }
+  const { listing } = gap
+  const why = listing
+    ? `The measurement of ${formatDay(getDay(listing.drill))} does not prove the time between the real backups: ${listDoubts(listing).join('; ') || TOO_WEAK}.`
+    : 'No signed run has measured the time between the real backups.'
+  const missing = [why, 'Run "vault-drill snapshot rpo", and sign the run.']
+  if (status !== 'met') return { ...row, results, sentences: [...sentences, ...missing] }
+  const { time: _, passes: __, ...unproven } = row
+  return { ...unproven, status: 'not measured', sentences: missing, results }
+}
+
+const TOO_WEAK =
+  'it must be signed, find a gap, and have a --period of at least 12 h and backups.every'
 
 const getPeriodMs = ({ scenario }: Sample): number =>
   scenario.plan.objectives.find((each) => each.kind === 'location')?.periodMs ?? 0

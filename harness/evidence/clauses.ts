@@ -33,23 +33,26 @@ export function showsFacts(
   const { name, result, objectives, numbers, timeline, disasters = [] } = scenario.verdict
   const hasMet = (id: string) => objectives.some((each) => each.id === id && each.result === 'met')
   const unmet = rows.filter(({ status }) => status !== 'met')
+  // "Drills match the real cluster" is the only row with evidence and no demand.
+  const isOtherCluster = unmet.some(({ demand, evidence }) => !demand && evidence[0])
   const facts: Readonly<Record<string, boolean | undefined>> = {
-    // "Drills match the real cluster" must be met too. It is the only row with evidence and no demand.
-    'all-met': unmet.every(({ demand, evidence }) => demand === undefined && !evidence[0]),
+    'all-met': !isOtherCluster && unmet.every(({ demand }) => demand === undefined),
     corrected: unmet.every(({ demand }) => demand !== undefined),
     writes: numbers.writesAcknowledged > 0,
     backup: 'backup' in scenario.plan,
     isolated: hasMet('isolated'),
     'secrets-read': hasMet('secrets-read'),
     // The team's own backup job, or a page that starts a node, is no recovery plan.
-    'user-procedure': disasters.some(
-      (each) =>
-        each.kind === 'total-loss' &&
-        timeline.steps.some(
-          ({ origin, outcome, procedure, listedAs = procedure }) =>
-            origin === 'user' && outcome === 'done' && each.procedures?.includes(listedAs),
-        ),
-    ),
+    'user-procedure':
+      !isOtherCluster &&
+      disasters.some(
+        (each) =>
+          each.kind === 'total-loss' &&
+          timeline.steps.some(
+            ({ origin, outcome, procedure, listedAs = procedure }) =>
+              origin === 'user' && outcome === 'done' && each.procedures?.includes(listedAs),
+          ),
+      ),
     'full-restore': disasters.some((each) => each.kind === 'total-loss' && each.procedures?.[0]),
     ...Object.fromEntries(
       Object.entries(SCENARIOS).map(([fact, own]) => [fact, isBuiltIn(scenario) && name === own]),
@@ -58,5 +61,6 @@ export function showsFacts(
     reason: review.reason !== '',
     reported: review.reportedTo !== '',
   }
-  return result === 'passed' && !scenario.kind.hasNoServer && needs.every((fact) => facts[fact])
+  const isShown = (need: string) => need.split(' or ').some((fact) => facts[fact])
+  return result === 'passed' && !scenario.kind.hasNoServer && needs.every(isShown)
 }

@@ -161,7 +161,10 @@ describe('a corrective action', async () => {
 
   test('is added again if another row replaces it in the review', async () => {
     const { run } = await drillOf(checkRecord('one', { holds: false }))
-    writeFileSync(join(run.folder, REVIEW), '| Finding |\n| --- |\n| An old phone list |\n')
+    writeFileSync(
+      join(run.folder, REVIEW),
+      '| Finding | Corrective action | Owner | Due date |\n|-|-|-|-|\n| An old phone list | | | |\n',
+    )
     writeReview(run, [])
     expect(readReview(run).actions).toMatchObject([
       { failure: 'An old phone list' },

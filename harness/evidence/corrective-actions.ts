@@ -7,6 +7,8 @@ import type { ScenarioRun } from '../report/run-kind.ts'
 import { formatLimit } from '../verdict/judge/describe-objective.ts'
 import { listEarlierIdentities } from '../verdict/record/migrate.ts'
 import { isPass } from '../verdict/record/run-file.ts'
+import { isDone } from './action-fields.ts'
+import { type Entry, findEntry } from './entries.ts'
 import { getPart } from './proofs.ts'
 import { listMisses } from './revision.ts'
 
@@ -27,10 +29,14 @@ export type Finding<Drill> = CorrectiveAction & {
   readonly drill: Drill
   /** Each run that has ended in this way. */
   failed: readonly ScenarioRun[]
+  /** The runs of `failed`, or else `drill`. */
+  drills: readonly Drill[]
+  /** The entries of the project's file that explain some of `drills`. */
+  entries: readonly Entry[]
   closedBy?: Drill
-  /** A pass closed the finding, not a statement in a review. */
-  wasRepeated?: boolean
-  /** Each failed test has passed since, but no signed review has explained the failure. */
+  /** What has closed it. An entry alone closes no failure. */
+  closedWith?: 'pass' | 'review' | 'entry'
+  /** Each failed test has passed since, but the failure is not explained. */
   hasPassed?: boolean
 }
 
@@ -114,12 +120,14 @@ type SignedReview = {
 }
 
 /**
- * Lists all findings. A failure closes with a signed explanation and a later signed pass, or when a
- * later signed review states its action and marks it as `done`. An unsigned run only adds its failures.
+ * Lists all findings. A failure closes with an explanation and a later signed pass, or when a later
+ * signed review states its action and marks it as `done`. An unsigned run only adds its failures.
  * @param drills the valid runs, from oldest to newest
+ * @param entries each explains only the runs that it names
  */
 export function listFindings<Drill extends SignedReview>(
   drills: readonly Drill[],
+  entries: readonly Entry[] = [],
 ): readonly Finding<Drill>[] {
   const findings: Finding<Drill>[] = []
   const repeated = new Set<ScenarioRun>()
@@ -133,6 +141,7 @@ export function listFindings<Drill extends SignedReview>(
     for (const [earlier, today] of listEarlierIds(run)) ids.set(earlier, today)
     const rows = addFindings(findings, drill, renewIds(drill.review.actions, ids))
     if (counts) applyReview(rows, findings, drill)
+    applyEntry(findEntry(entries, run.file.id), findings, drill)
     // A flaky or noisy pass does not show that a failure is gone.
     const passed = counts ? run.scenarios.filter(({ entry }) => entry.result === 'passed') : []
     for (const finding of findings.filter(({ closedBy, failed }) => !closedBy && failed[0])) {
@@ -141,15 +150,41 @@ export function listFindings<Drill extends SignedReview>(
         if (isRepeated && !run.scenarios.includes(old)) repeated.add(old)
       }
       const hasPassed = finding.failed.every((old) => repeated.has(old))
-      const isClosed = hasPassed && isExplained(finding)
-      Object.assign(finding, isClosed ? { closedBy: drill, wasRepeated: true } : { hasPassed })
+      const isClosed = hasPassed && listUnexplained(finding).length === 0
+      Object.assign(finding, isClosed ? { closedBy: drill, closedWith: 'pass' } : { hasPassed })
     }
   }
   return findings
 }
 
+/** Lists the failed runs of a finding that neither a signed review nor an entry explains. */
+export function listUnexplained<Drill extends SignedReview>(finding: Finding<Drill>) {
+  const { drills, failed, entries } = finding
+  if (isReviewed(finding)) return []
+  return drills.filter(
+    ({ run }) =>
+      failed.some((each) => isFailure(each) && run.scenarios.includes(each)) &&
+      !findEntry(entries, run.file.id),
+  )
+}
+
+/** Gives the findings of a run its entry. A row that was added by hand belongs to its review alone. */
+function applyEntry<Drill>(
+  entry: Entry | undefined,
+  findings: readonly Finding<Drill>[],
+  drill: Drill,
+): void {
+  if (entry === undefined) return
+  for (const finding of findings) {
+    if (finding.closedBy || finding.id === '' || !finding.drills.includes(drill)) continue
+    finding.entries = [...new Set([...finding.entries, entry])]
+    if (isDone(entry.due) && !finding.failed.some(isFailure))
+      Object.assign(finding, { closedBy: drill, closedWith: 'entry' })
+  }
+}
+
 /** A result that is only inconclusive needs no explanation. */
-const isExplained = ({ action, failed }: Finding<unknown>): boolean =>
+const isReviewed = ({ action, failed }: Finding<unknown>): boolean =>
   action !== '' || !failed.some(isFailure)
 
 /** A row of a review, and the finding that it is about. */
@@ -169,13 +204,25 @@ function addFindings<Drill extends SignedReview>(
     if (!isSigned && !now.some(isFailure)) return []
     const isOfRun = drafts.some(({ id }) => id === key)
     let finding = findings.findLast(({ id, failure }) => (id || failure) === key)
-    if (finding === undefined || (finding.closedBy && (isOfRun || !finding.wasRepeated))) {
-      finding = { ...stated, action: '', owner: '', due: '', drill, failed: [] }
+    if (
+      finding === undefined ||
+      (finding.closedBy && (isOfRun || finding.closedWith === 'review'))
+    ) {
+      finding = openFinding(stated, drill)
       findings.push(finding)
     }
     finding.failed = [...finding.failed, ...now]
+    if (now.length > 0) finding.drills = [...new Set([...finding.drills, drill])]
     return { stated, finding }
   })
+}
+
+function openFinding<Drill>(
+  { id, failure }: Pick<CorrectiveAction, 'id' | 'failure'>,
+  drill: Drill,
+): Finding<Drill> {
+  const unexplained = { action: '', owner: '', due: '', entries: [] }
+  return { id, failure, ...unexplained, drill, drills: [drill], failed: [] }
 }
 
 /** Applies a signed review. A new action also explains the earlier failures of its scenario. */
@@ -188,8 +235,9 @@ function applyReview<Drill extends SignedReview>(
   const apply = (finding: Finding<Drill>, stated: Partial<CorrectiveAction>) => {
     // A review that leaves a cell empty keeps what an earlier one has stated.
     Object.assign(finding, Object.fromEntries(Object.entries(stated).filter(([, text]) => text)))
-    const isDone = /^done\.?$/i.test(stated.due ?? '') && !ofRun.includes(finding.id)
-    if (isDone && isExplained(finding)) finding.closedBy ??= drill
+    const closes = isDone(stated.due ?? '') && !ofRun.includes(finding.id) && isReviewed(finding)
+    if (closes && !finding.closedBy)
+      Object.assign(finding, { closedBy: drill, closedWith: 'review' })
   }
   // Each review repeats the open actions, and a repeated action explains nothing new.
   const fresh = rows.filter(
@@ -203,9 +251,16 @@ function applyReview<Drill extends SignedReview>(
     const { action, owner } = stated
     // The review of a failure cannot also state that the correction is done.
     const due = ofRun.includes(finding.id) ? '' : stated.due
-    for (const each of findings.filter((each) => isEarlier(each) && !isExplained(each)))
+    for (const each of findings.filter((each) => isEarlier(each) && !isReviewed(each)))
       apply(each, { action, owner, due })
   }
+}
+
+/** Returns what a finding says in one sentence. The report of its run has the rest. */
+export function summarizeFinding({ failure, failed }: Finding<unknown>): string {
+  const [first] = failed
+  const isReworded = first === undefined || !failure.startsWith(`${first.verdict.name}: `)
+  return isReworded ? failure : `${first.verdict.name}: ${first.verdict.because}`
 }
 
 export const isFailure = ({ entry }: ScenarioRun): boolean => entry.result === 'failed'
@@ -227,9 +282,9 @@ function followFlakiness<Drill extends SignedReview>(
     if (run !== drill.run.file.id) continue
     const id = shortHash(['flaky', scenario, product, setting])
     const open = findings.find((each) => each.id === id && !each.closedBy)
-    if (open && !oftenFlaky) Object.assign(open, { closedBy: drill, wasRepeated: true })
+    if (open && !oftenFlaky) Object.assign(open, { closedBy: drill, closedWith: 'pass' })
     if (open || !oftenFlaky || !misses) continue
     const failure = `${scenario} was ${oftenFlaky}. ${because}`.trim()
-    findings.push({ id, failure, action: '', owner: '', due: '', drill, failed: [] })
+    findings.push(openFinding({ id, failure }, drill))
   }
 }

@@ -9,6 +9,8 @@ export type Policy = {
   readonly backupEveryMs?: number | undefined
   /** As the setup of a snapshot test names it. Unset if the project names no location. */
   readonly backupLocation?: string | undefined
+  /** The project has procedures of its own, so nobody would follow ours in a disaster. */
+  readonly hasOwnRunbook?: boolean | undefined
   readonly proofs: readonly Proof[]
   readonly demands: readonly Demand[]
   /** Scenarios that only a clause of a standard asks for. They are no rows. */

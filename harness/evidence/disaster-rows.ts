@@ -4,7 +4,7 @@
  * objectives were.
  */
 
-import { joinReason, toSentence } from '../lib/sentence.ts'
+import { joinReason, listSentences, toSentence } from '../lib/sentence.ts'
 import { formatMs } from '../lib/time.ts'
 import { isBuiltIn } from '../report/read-run.ts'
 import type { Proof, ScenarioRun } from '../report/run-kind.ts'
@@ -23,7 +23,7 @@ import {
   listChanges,
   listDisasters,
 } from './proofs.ts'
-import { qualify } from './qualifications.ts'
+import { findForeignRestore, qualify, RESTORE } from './qualifications.ts'
 import {
   compareTimes,
   decideRow,
@@ -148,19 +148,19 @@ function judgeDisaster(
   const build = (status: RowAttempt['status'], ...sentences: readonly string[]): RowAttempt => {
     return { status, sentences: sentences.map(toSentence), evidence, time }
   }
-  const subject = { time, isAutomatic: key === 'failover', isRto: key === 'rto' }
+  const subject = { time, isAutomatic: key === 'failover', isRto: key === 'rto', isMet: true }
   const compared = `${measurement.measured} (limit ${formatMs(limitMs)})`
   // An error of vault-drill or of its host says nothing about the recovery.
   if (scenario.entry.result === 'error')
     return { ...build('not measured', joinReason(scenario.verdict)), time: undefined }
   if (low > limitMs) {
     const missed = [`${label} missed: ${compared}`, measurement.detail ?? []].flat()
-    return build('not met', ...qualify(missed, scenario, subject))
+    return build('not met', ...qualify(missed, scenario, { ...subject, isMet: false }))
   }
   if (result !== 'met')
     return build(
       result === 'missed' ? 'not met' : 'not measured',
-      joinReason({ because, explanation }),
+      ...listSentences({ because, explanation }),
     )
   if (value === undefined || value > limitMs)
     return build(
@@ -220,16 +220,15 @@ function addProvisioning(rto: Measurement, { proofs }: Policy): Measurement {
   }
 }
 
-const RESTORE = 'restore-cluster'
-
 /** Returns why a run cannot prove a row. Its miss counts all the same. */
 function findObstacle(
   disaster: Disaster,
-  { plan, verdict }: ScenarioRun,
+  run: ScenarioRun,
   { key }: GeneralLimit,
   listed: Proof | undefined,
-  { proofs }: Policy,
+  policy: Policy,
 ): string | undefined {
+  const [{ plan, verdict }, { proofs }] = [run, policy]
   if (verdict.cluster !== undefined) {
     if (proofs.some(({ name, size }) => name === GENERAL[key].usual[0] && size?.synthetic))
       return 'The watch met the limit, but the project sets "data", and a watch does not know how much data the cluster holds.'
@@ -249,7 +248,7 @@ function findObstacle(
   )
   return key === 'rto' && hasOwnRestore && !procedures.includes(RESTORE)
     ? `The scenario ${plan.name} met the limit with ${procedures.join(' and ')}, but it did not run the team's ${RESTORE}. Run full-restore.`
-    : undefined
+    : findForeignRestore(disaster, run, policy)
 }
 
 /** Whether a part of a setup belongs to the procedures of a scenario. */

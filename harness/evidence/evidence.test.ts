@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import {
   appendFileSync,
   cpSync,
+  globSync,
   mkdtempSync,
   readFileSync,
   renameSync,
@@ -490,7 +491,7 @@ test('tells an approver that a path does not exist', async () => {
 test('the signed report says what was drilled, by whom, and how to verify that', async () => {
   const folder = copyOf(join(home, 'unsigned'))
   const failure = '| key-rotated: the state of the key: expected true, found false |'
-  edit(folder, 'review.md', `${failure} | | |`, `${failure} Rotate it | Linus | 1 March |`)
+  edit(folder, 'review.md', `${failure} | | |`, `${failure} Rotate it | Linus | 2027-03-01 |`)
   edit(folder, 'review.md', '- Approver:', `- Approver: ${GRACE}`)
   edit(folder, 'review.md', 'Reported to:', 'Reported to: the board')
   await signRun(folder, KINDS, { key: keyOf('ada'), role: 'operator', name: ADA })
@@ -506,7 +507,7 @@ test('the signed report says what was drilled, by whom, and how to verify that',
     /Limitations Each drill ran on one host.* does not show when they were signed/,
   )
   expect(text).toMatch(/Failed key-rotated The KMS key .* the state of the key false missed/)
-  expect(text).toContain('the key: expected true, found false Rotate it Linus 1 March')
+  expect(text).toContain('the key: expected true, found false Rotate it Linus 2027-03-01')
   expect(text).toContain('rotate-kms-key, step 1: Tell the others done by Ada')
   expect(text).toContain('rotate-kms-key, step 2: Decide skipped; 10 min assumed')
 })
@@ -775,8 +776,9 @@ test('a name is verified only by the key of its address', async () => {
     expect(output).toContain('linus@example.com (verified)')
     expect(output).not.toContain('Grace Hopper')
   }
-  for (const output of [await audit(), readFileSync(join(folder, 'report.html'), 'utf8')]) {
-    expect(output).toMatch(/Grace Hopper.{0,80}not verified/s)
-    expect(output).not.toContain('(verified)')
-  }
+  const [linked = ''] = globSync(join(reports, 'audit-runs/*.html'))
+  expect(readFileSync(linked, 'utf8')).not.toContain('not verified')
+  const stored = readFileSync(join(folder, 'report.html'), 'utf8')
+  expect(stored).toMatch(/Grace Hopper.{0,80}not verified/s)
+  for (const output of [await audit(), stored]) expect(output).not.toContain('(verified)')
 })

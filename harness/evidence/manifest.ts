@@ -7,7 +7,9 @@ import { Format } from '../verdict/record/format.ts'
 import { Objective } from '../verdict/record/objectives.ts'
 import { Setup } from '../verdict/record/plan.ts'
 import { Code } from '../verdict/record/run-header.ts'
+import { Collection } from './collection.ts'
 import type { Policy } from './demands.ts'
+import { Entry } from './entries.ts'
 
 export const MANIFEST = 'audit.json'
 
@@ -52,6 +54,7 @@ const StoredPolicy: z.ZodType<Policy> = z.strictObject({
   standards: Texts,
   backupEveryMs: Amount,
   backupLocation: Text,
+  hasOwnRunbook: z.boolean().optional(),
   proofs: list(Proof),
   demands: list(Demand),
   forStandards: list(Demand),
@@ -73,5 +76,9 @@ export const Manifest = z.strictObject({
   unreadable: list(z.strictObject({ name: z.string(), why: z.string(), mattersUntil: z.string() })),
   /** The invalid runs, which the report names and the archive does not contain. */
   invalid: list(z.strictObject({ id: z.string(), why: z.string() })),
+  /** The project's corrective actions. The archive also has their file. */
+  entries: list(Entry).exactOptional(),
+  /** What was expected from a CI system, and what could not be collected. */
+  collections: list(Collection).exactOptional(),
 })
 export type Manifest = z.infer<typeof Manifest>

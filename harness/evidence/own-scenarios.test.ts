@@ -144,7 +144,7 @@ test.each([
 })
 
 test('a scenario that proves no row is listed with its result', async () => {
-  const options = { locate: () => '', hasSigners: false }
+  const options = { locate: () => '' }
   expect(renderAuditPage(await audit('our:small', RESTORE), options)).toMatch(
     /other scenarios.*our:small.*passed.*1 of 1/s,
   )

@@ -39,7 +39,7 @@ const QUARTERS: Record<string, Quarter & { readonly exitCode: number; readonly s
   'corrected-failure': {
     project: { objectives: { ...OBJECTIVES, failover: '15s' }, evidence: { standards: ['nis2'] } },
     runs: [
-      ['failover', '07-14', '| The phone list is old | Update it | Ada | 1 Nov 2026 |'],
+      ['failover', '07-14', '| The phone list is old | Update it | Ada | 2026-11-01 |'],
       ['failed restore', '08-11'],
       ['restore', '08-18'],
     ],

@@ -1,9 +1,12 @@
 /** The row of the audit report that compares the drills with the cluster that the backups show. */
 
+import { ACTION_FILE } from '../project/file-names.ts'
 import { compareClusters } from '../verdict/record/cluster-facts.ts'
+import { isDone } from './action-fields.ts'
 import { shortHash } from './corrective-actions.ts'
 import type { Policy } from './demands.ts'
 import { countsAsEvidence } from './drills.ts'
+import { describeCommit, type Entry, isComplete } from './entries.ts'
 import { getPart, listDisasters } from './proofs.ts'
 import type { Row, Sample } from './row.ts'
 
@@ -15,6 +18,7 @@ export function judgeRealCluster(
   rows: readonly Row[],
   samples: readonly Sample[],
   policy: Policy,
+  entries: readonly Entry[],
 ): readonly Row[] {
   const backups = findNewestBackups(samples, policy)
   const drilled = listDrilledClusters(rows)
@@ -25,11 +29,19 @@ export function judgeRealCluster(
     .filter(({ identity }) => identity !== undefined)
   const accepted = samples
     .flatMap(({ drill }) => (countsAsEvidence(drill) ? drill.review.actions : []))
-    .filter(({ action, due }) => action !== '' && /^done\.?$/i.test(due))
+    .filter(({ action, due }) => action !== '' && isDone(due))
   const byId = new Map(differences.map((each) => [shortHash([each.key, each.identity]), each]))
   const judged = [...byId].map(([id, { real, drilled }]) => {
     const reason = accepted.findLast((each) => each.id === id)?.action
     const text = `The newest backup has ${real}, but the drills used ${drilled}`
+    const entry = entries.findLast(
+      (each) => each.differences.includes(id) && isComplete(each) && isDone(each.due),
+    )
+    if (entry)
+      return {
+        isOpen: false,
+        text: `${text}. Accepted: “${entry.cause}” (${describeCommit(entry)}).`,
+      }
     if (reason === undefined) return { isOpen: true, text: `${text} (ID ${id}).` }
     return { isOpen: false, text: `${text}. A signed review accepts that: “${reason}”` }
   })
@@ -48,8 +60,7 @@ export function judgeRealCluster(
 
 const MATCH =
   'The drills had the product, minor release, seal and voters of the newest backup, and at least half of its data.'
-const WAY_OUT =
-  'Correct the project file and repeat the drills, or accept each ID in a signed review.'
+const WAY_OUT = `Correct the project file and repeat the drills, or accept each ID in ${ACTION_FILE}.`
 
 /** An unsigned run can show a difference, but it cannot hide the difference of a signed run. */
 function findNewestBackups(

@@ -11,7 +11,8 @@ import {
   signatureFile,
 } from '../verdict/record/signature.ts'
 import type { CorrectiveAction } from './corrective-actions.ts'
-import { LABELS, type Review } from './review.ts'
+import type { Review } from './review.ts'
+import { COLUMNS, LABELS } from './review-form.ts'
 
 /**
  * Lists the sections that the report of a signed run gets.
@@ -48,7 +49,7 @@ export function listReviewSections(
 
 const describeVerification = ({ folder }: Run): Section => ({
   paragraphs: [
-    `"vault-drill evidence verify" has checked the signatures, and has written this report from the raw files. The hash of SHA256SUMS is ${hashChecksumFile(folder)}.`,
+    `vault-drill has checked the signatures, and has written this report from the raw files. The hash of SHA256SUMS is ${hashChecksumFile(folder)}.`,
   ],
 })
 
@@ -68,7 +69,7 @@ function describeRestores({ scenarios }: Run): string {
   return results.size > 0 ? `see ${[...results].join(', ')}` : 'not measured in this run'
 }
 
-export const ACTION_COLUMNS = ['Finding', 'Corrective action', 'Owner', 'Due date']
+export const ACTION_COLUMNS = COLUMNS.slice(0, -1)
 
 export const tabulateAction = ({ failure, action, owner, due }: CorrectiveAction) =>
   [failure, action, owner, due].map((cell) => cell || 'not stated')

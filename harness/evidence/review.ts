@@ -1,65 +1,77 @@
+import { isUtf8 } from 'node:buffer'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { escapeControls, escapeMarkdown } from '../lib/escape.ts'
-import { parseTableRows } from '../lib/markdown-table.ts'
+import { decodeUserText } from '../lib/read-file.ts'
 import { replaceFile } from '../lib/replace-file.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
 import type { Run } from '../report/read-run.ts'
-import { readText } from '../verdict/record/files.ts'
+import { readBytes } from '../verdict/record/files.ts'
+import { isDone, isPlaceholder, readDueDay } from './action-fields.ts'
 import {
   type CorrectiveAction,
   draftActions,
   listEarlierIds,
   renewIds,
+  shortHash,
 } from './corrective-actions.ts'
+import {
+  COLUMNS,
+  type Fields,
+  INSTRUCTIONS,
+  LABELS,
+  type Mistake,
+  parseReview,
+} from './review-form.ts'
 
 /** The review of a run: its file `review.md`, filled in before the run is signed. */
-export type Review = Readonly<Record<keyof typeof LABELS, string>> & {
-  /** An action for each failure of the run, plus any that were added by hand. */
+export type Review = Readonly<Fields> & {
+  /** An action for each failure of the run, those added by hand, and one for each unclear line. */
   readonly actions: Actions
+  /** What `sign` refuses, each with its file and line. A review that is already signed may have some. */
+  readonly mistakes: readonly string[]
 }
 type Actions = readonly CorrectiveAction[]
-
-/** The label of each field in `review.md`. A field that is not filled in is an empty string. */
-export const LABELS = {
-  operator: 'Operator',
-  approver: 'Approver',
-  others: 'Other participants',
-  reason: 'Reason for the drill',
-  reportedTo: 'Reported to',
-} as const
 
 export const REVIEW = 'review.md'
 
 /** The size limit for a review, which also bounds the size of the reports. */
 const MAX_BYTES = 1e6
+const MAX_MISTAKES = 20
 
 /**
  * Writes a `review.md` to fill in, unless the run has one.
  * @param earlier corrective actions that earlier drills have left open
- * @param operator replaces the operator in the review
+ * @param operator replaces the operator in the review. No other byte of it changes.
+ * @throws {WrongInput} if the operator cannot be replaced
  */
 export function writeReview(run: Run, earlier: Actions, operator?: string): void {
   const path = join(run.folder, REVIEW)
-  const text = existsSync(path) ? readText(path, MAX_BYTES) : draftReview(run, earlier)
-  const line = (old: string) => (operator === undefined ? old : `- Operator: ${operator}`)
-  replaceFile(path, text.replace(/^- Operator:.*$/m, line))
+  if (!existsSync(path)) replaceFile(path, draftReview(run, earlier))
+  if (operator === undefined || readReview(run).operator === operator) return
+  const bytes = readBytes(path, MAX_BYTES)
+  const [text, line] = [bytes.toString(), `- Operator: ${operator}`]
+  if (!isUtf8(bytes) || !OPERATOR.test(text))
+    throw new WrongInput(`${path}: write the line "${line}" into this file, and save it as UTF-8`)
+  replaceFile(
+    path,
+    text.replace(OPERATOR, () => line),
+  )
 }
+
+const OPERATOR = /(?<=^\uFEFF?)- Operator:.*/m
 
 const draftReview = (
   run: Run,
   earlier: Actions,
 ): string => `# Review of ${escapeMarkdown(run.file.id)}
 
-Fill in the empty fields. Write names as \`Ada Lovelace <ada@example.com>\`. Do not change an ID.
-For each further finding, add a row without an ID. The table also has the open corrective actions of
-earlier drills. To close one, state what was done, and write \`done\` as its due date.
+${INSTRUCTIONS}
 
 ${Object.values(LABELS)
   .map((line) => `- ${line}:\n`)
   .join('')}
-| Finding | Corrective action | Owner | Due date | ID |
-| --- | --- | --- | --- | --- |
-${withFailures(run, earlier).map(formatActionRow).join('')}`
+${formatRow(COLUMNS)}${formatRow(COLUMNS.map(() => '---'))}${withFailures(run, earlier).map(formatActionRow).join('')}`
 
 /** Adds a corrective action for each failure of the run that `rows` does not cover yet. */
 const withFailures = (run: Run, rows: Actions): Actions => [
@@ -67,8 +79,17 @@ const withFailures = (run: Run, rows: Actions): Actions => [
   ...draftActions(run).filter(({ id }) => !rows.some((row) => row.id === id)),
 ]
 
-const formatActionRow = ({ failure, action, owner, due, id }: CorrectiveAction): string => {
-  const cells = [failure, action, owner, due, id].map((cell) =>
+/** An action of an earlier review may have cells that `sign` would refuse. */
+const formatActionRow = ({ failure, action, owner, due, id }: CorrectiveAction): string =>
+  formatRow([
+    failure,
+    ...[action, owner].map((cell) => (isPlaceholder(cell) ? '' : cell)),
+    isDone(due) ? due : (readDueDay(due) ?? ''),
+    id,
+  ])
+
+function formatRow(texts: readonly string[]): string {
+  const cells = texts.map((cell) =>
     escapeControls(cell.replace(/\s+/g, ' ')).replace(/[\\|<[]/g, '\\$&'),
   )
   return `|${cells.map((cell) => (cell === '' ? ' ' : ` ${cell} `)).join('|')}|\n`
@@ -76,17 +97,38 @@ const formatActionRow = ({ failure, action, owner, due, id }: CorrectiveAction):
 
 /** Reads the review. A failure that was removed from it is added again. */
 export function readReview(run: Run): Review {
-  const path = join(run.folder, REVIEW)
-  const text = existsSync(path) ? readText(path, MAX_BYTES) : ''
-  const line = (name: string) => new RegExp(`^- ${name}:(.*)$`, 'm').exec(text)?.[1]?.trim() ?? ''
-  const written = parseTableRows(text)
-    .map((row) => row.map((cell) => cell.replace(/\\([\\<[])/g, '$1')))
-    .map(([failure = '', action = '', owner = '', due = '', id = '']) => {
-      return { failure, action, owner, due, id }
-    })
-  const fields = Object.entries(LABELS).map(([name, text]) => [name, line(text)])
+  const { text, wrongEncoding } = readReviewText(run)
+  const { fields, rows, mistakes } = parseReview(text)
+  const unclear = mistakes
+    .filter(({ isRowKept }) => !isRowKept)
+    .slice(0, MAX_MISTAKES)
+    .map((mistake) => toFinding(mistake, run))
   return {
-    ...(Object.fromEntries(fields) as Record<keyof typeof LABELS, string>),
-    actions: withFailures(run, renewIds(written, new Map(listEarlierIds(run)))),
+    ...fields,
+    actions: [...withFailures(run, renewIds(rows, new Map(listEarlierIds(run)))), ...unclear],
+    mistakes: wrongEncoding
+      ? [wrongEncoding]
+      : mistakes.slice(0, MAX_MISTAKES).map(({ line, why }) => `${REVIEW}:${line}: ${why}`),
   }
 }
+
+/** Returns the text of a review. A signed one must open, so a wrong encoding only damages letters. */
+export function readReviewText({ folder }: Run): { text: string; wrongEncoding?: string } {
+  const path = join(folder, REVIEW)
+  if (!existsSync(path)) return { text: '' }
+  const bytes = readBytes(path, MAX_BYTES)
+  try {
+    return { text: decodeUserText(bytes, REVIEW) }
+  } catch (error) {
+    if (!(error instanceof WrongInput)) throw error
+    return { text: bytes.toString().replaceAll(/\r\n?/g, '\n'), wrongEncoding: error.message }
+  }
+}
+
+const toFinding = ({ line, text }: Mistake, { file }: Run): CorrectiveAction => ({
+  failure: `Line ${line} of the review of ${file.id} is unclear: “${text.slice(0, 200)}”`,
+  action: '',
+  owner: '',
+  due: '',
+  id: shortHash([file.id, line]),
+})

@@ -1,6 +1,8 @@
 /** A row of the audit report, and how the runs behind it decide its status. */
 
+import { basename } from 'node:path'
 import { prefer } from '../lib/prefer.ts'
+import { toSentence } from '../lib/sentence.ts'
 import { formatMs } from '../lib/time.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
 import type { Demand } from './demands.ts'
@@ -42,7 +44,11 @@ export type RowAttempt = Pick<Row, 'sentences' | 'evidence' | 'time'> & {
   readonly obstacle?: string | undefined
 }
 
-type Result = Pick<RowAttempt, 'status' | 'time'> & { readonly day: string }
+type Result = Pick<RowAttempt, 'status' | 'time'> & {
+  readonly day: string
+  /** The name of the run's folder. Unset if the run could not be collected. */
+  readonly folder?: string
+}
 
 /** One scenario of a verified run. */
 export type Sample = { readonly drill: VerifiedRun; readonly scenario: ScenarioRun }
@@ -73,7 +79,9 @@ export function decideRow(
   const results = ofToday
     .filter(({ drill }) => getDay(drill) >= period.since)
     .flatMap(({ drill, attempts }) =>
-      attempts.map(({ status, time }) => ({ day: getDay(drill), status, time })),
+      attempts.map(({ status, time }) => {
+        return { day: getDay(drill), folder: basename(drill.run.folder), status, time }
+      }),
     )
   const all = tested.flatMap((each) => findResult(each) ?? [])
   const current = prefer(all, ({ changes }) => changes.length === 0)
@@ -133,6 +141,15 @@ export function findResult({ attempts, ...tested }: Tested) {
   const counts = countsAsEvidence(tested.drill) || result?.status === 'not met'
   return result && counts ? { ...tested, ...result } : undefined
 }
+
+/** Returns a row that has no demand, and is met unless it has a problem. */
+export const buildRow = (title: string, problems: readonly string[], otherwise: string): Row => ({
+  title,
+  status: problems.length > 0 ? 'not met' : 'met',
+  sentences: problems.length > 0 ? problems.map(toSentence) : [otherwise],
+  evidence: [],
+  results: [],
+})
 
 /** Lists the attempts of a scenario, each as if it were the last. */
 export function listAttempts(sample: Sample): readonly Sample[] {

@@ -1,18 +1,18 @@
 /** Judges the rows that name their scenarios: each row but the RTO, the RPO and the failover. */
 
 import { prefer } from '../lib/prefer.ts'
-import { joinReason } from '../lib/sentence.ts'
+import { joinReason, listSentences } from '../lib/sentence.ts'
 import type { Proof, ScenarioRun } from '../report/run-kind.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import { describeMeasurement, exceeds } from '../verdict/judge/judgement.ts'
 import { InstanceName } from '../verdict/record/applications.ts'
-import { getPlannedId } from '../verdict/record/objectives.ts'
+import { getObjectiveName, getPlannedId } from '../verdict/record/objectives.ts'
 import type { ObjectiveResult } from '../verdict/record/verdict.ts'
 import { addBackupGap, type BackupGap } from './backup-gap.ts'
 import { type Demand, NO_PROOF, type Policy } from './demands.ts'
 import type { Period } from './period.ts'
 import { findExcess, listChanges, matchProofs } from './proofs.ts'
-import { qualify } from './qualifications.ts'
+import { findForeignRestore, qualify } from './qualifications.ts'
 import { decideRow, listAttempts, type Row, type RowAttempt, type Sample } from './row.ts'
 
 /** What all rows are judged from. `samples` are ordered from oldest to newest. */
@@ -35,11 +35,21 @@ export function judgeScenarioRow(demand: Demand, { samples, policy, period, gap 
     // An error of vault-drill is no attempt.
     const attempts = listAttempts(sample)
       .filter(({ scenario }) => scenario.entry.result !== 'error')
-      .map((each) => judgeAttempt(each, proof, demand, gap))
+      .map((each) => ({
+        ...judgeAttempt(each, proof, demand, gap),
+        obstacle: findObstacle(each.scenario, demand, policy),
+      }))
     const series = `${proofs.indexOf(proof)} ${sample.scenario.plan.product}`
     return attempts.length > 0 ? { ...sample, series, changes, attempts } : []
   })
   return decideRow(demand, tested, period, explainAbsence(proofs[0]))
+}
+
+/** An override of the RTO or the RPO needs the team's procedure, as the general row does. */
+function findObstacle(run: ScenarioRun, { shown, isRequirement }: Demand, policy: Policy) {
+  const isOfRestore = shown.some((id) => ['rto', 'rpo'].includes(getObjectiveName({ id })))
+  if (isRequirement || !isOfRestore) return undefined
+  return run.verdict.disasters?.map((each) => findForeignRestore(each, run, policy)).find(Boolean)
 }
 
 function explainAbsence(proof: Proof | undefined): string | undefined {
@@ -83,7 +93,10 @@ function judgeAttempt(
   const limits = objectives.filter(({ target, isInformational }) => target && !isInformational)
   const isIntact = reasons.every((reason) => limits.some((each) => each.reason === reason))
   if (result !== 'passed' && (isRequirement || !isIntact))
-    return build(result === 'failed' ? 'not met' : 'not measured', joinReason(scenario.verdict))
+    return build(
+      result === 'failed' ? 'not met' : 'not measured',
+      ...listSentences(scenario.verdict),
+    )
   const judged = prefer(own, (each) => !each.isInformational)
   const worst = prefer(
     prefer(judged, (each) => each.result !== 'met'),
@@ -91,12 +104,15 @@ function judgeAttempt(
   )
   const statuses = { met: 'met', missed: 'not met', inconclusive: 'not measured' } as const
   const status = statuses[worst[0]?.result ?? (isRequirement ? 'met' : 'inconclusive')]
-  const texts = worst.map(({ because, explanation, ...each }) =>
-    because ? joinReason({ because, explanation }) : `${each.label}: ${describeMeasurement(each)}`,
+  const texts = worst.flatMap(({ because, explanation, ...each }) =>
+    because
+      ? listSentences({ because, explanation })
+      : `${each.label}: ${describeMeasurement(each)}`,
   )
   const sentences = qualify(own.length > 0 ? texts : [joinReason(scenario.verdict)], scenario, {
     time,
     isAutomatic: worst.length > 0 && worst.every((each) => isAutomatic(each, scenario)),
+    isMet: status === 'met',
     isRto: own.some(({ id }) => id === 'rto'),
   })
   const listing = own.some((each) => !objectives.includes(each)) ? gap.listing : undefined

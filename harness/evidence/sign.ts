@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { hasCredential } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { Run } from '../report/read-run.ts'
 import { renderReports, writePages } from '../report/report.ts'
@@ -14,7 +15,7 @@ import {
 } from '../verdict/record/signature.ts'
 import { listFindings } from './corrective-actions.ts'
 import { countsAsEvidence, readDrills } from './drills.ts'
-import { REVIEW, readReview, writeReview } from './review.ts'
+import { REVIEW, readReview, readReviewText, writeReview } from './review.ts'
 import { listReviewSections } from './review-sections.ts'
 import { describeRevision } from './revision.ts'
 import { findWrongSigners, NO_EVIDENCE, type VerifiedRun, verifyRun } from './verify.ts'
@@ -41,7 +42,8 @@ export async function prepareReview(run: Run, kinds: readonly RunKind[], operato
 /**
  * Verifies a run that is to be signed, and writes its review unless it exists.
  * @param operator replaces the operator in the review
- * @throws {WrongInput} when the run is already signed, does not count, or contains a secret
+ * @throws {WrongInput} when the run is already signed, does not count, contains a secret, or has a
+ *   review with a mistake
  */
 export async function prepareEvidence(
   folder: string,
@@ -61,6 +63,7 @@ export async function prepareEvidence(
     .filter(({ isOtherResult }) => isOtherResult)
     .map((each) => `${describeRevision(each)}; sign it with the version that made it`)
   refuse(folder, [...run.problems.map(({ text }) => text), ...revised, ...merge])
+  refuse(folder, verified.review.mistakes)
   await prepareReview(run, kinds, operator)
   refuse(folder, await findLeaks(run))
   return verified
@@ -92,14 +95,14 @@ type Signer = {
 }
 
 /**
- * Signs a run. Returns the SHA-256 of its list of files, its review, and its revisions.
+ * Signs a run. Returns the SHA-256 of its list of files, the run, its review, and its revisions.
  * @throws {WrongInput} with all reasons why the run cannot be signed
  */
 export async function signRun(
   folder: string,
   kinds: readonly RunKind[],
   { key, role, name }: Signer,
-): Promise<{ readonly hash: string } & Pick<VerifiedRun, 'review' | 'revisions'>> {
+): Promise<{ readonly hash: string } & Pick<VerifiedRun, 'run' | 'review' | 'revisions'>> {
   const { run, revisions } =
     role === 'operator'
       ? await prepareEvidence(folder, kinds, name)
@@ -120,7 +123,7 @@ export async function signRun(
   }
   refuse(folder, problems)
   if (role === 'operator') writePages(folder, await renderPages(run))
-  return { hash: signList(folder, role, key), review, revisions }
+  return { hash: signList(folder, role, key), run, review, revisions }
 }
 
 /** Renders the reports that are signed with a run, keyed by file name. */
@@ -128,10 +131,9 @@ export const renderPages = (run: Run) =>
   renderReports(run, { review: listReviewSections(run, readReview(run)) })
 
 /** Lists files with secrets: those that the run reported, and any that match a token pattern. */
-export const findLeaks = async ({
-  folder,
-  file: { leaks = [] },
-}: Run): Promise<readonly string[]> =>
-  [...new Set([...leaks, ...(await findTokens(folder))])].map(
-    (file) => `there is a secret in ${file}`,
-  )
+export async function findLeaks(run: Run): Promise<readonly string[]> {
+  // The search of the files does not decode UTF-16.
+  const inReview = hasCredential(readReviewText(run).text) ? [REVIEW] : []
+  const files = [...(run.file.leaks ?? []), ...(await findTokens(run.folder)), ...inReview]
+  return [...new Set(files)].map((file) => `there is a secret in ${file}`)
+}

@@ -1,6 +1,7 @@
 import { escapeMarkdown as escaped } from '../lib/escape.ts'
 import { findTimeOrigin } from '../verdict/judge/timeline.ts'
 import { isPass } from '../verdict/record/run-file.ts'
+import { listEntrySections } from './action-entry.ts'
 import { listCaveatSections, listRunSections, readSections } from './content.ts'
 import { describeFigure, type Figure, MEASURES } from './figures.ts'
 import { formatOffset, listMoments } from './moments.ts'
@@ -25,6 +26,7 @@ export async function renderMarkdownReport(run: Run): Promise<string> {
         `### ${MARKS[row.result]} ${escaped(names)}`,
         ...renderMarkdown([{ paragraphs: [because] }, ...failure]),
       ]),
+    ...renderMarkdown(listEntrySections(run)),
     ...(failures.length > 0 ? ['### All scenarios'] : []),
     renderMarkdownTable(columns, rows.map(formatOverviewRow)),
     ...renderMarkdown(listRunSections(run)),

@@ -1,6 +1,7 @@
 /** The rules for a user's files: which are copied to a host, and which a script may refer to. */
 
 import { basename, join, relative } from 'node:path'
+import { ACTION_FILE, SIGNERS_FILE } from '../project/file-names.ts'
 import type { Procedure } from './procedure.ts'
 
 /** What is known about the place of a procedure's page. */
@@ -39,7 +40,7 @@ export const isLeftOutName = (name: string): boolean =>
 
 /** Whether a file or folder is in the project only for vault-drill. No real procedure reads it. */
 export const belongsToVaultDrill = (name: string): boolean =>
-  ['node_modules', 'reports', 'vault-drill.yaml', 'allowed_signers'].includes(name)
+  ['node_modules', 'reports', 'vault-drill.yaml', SIGNERS_FILE, ACTION_FILE].includes(name)
 
 /** Hidden files such as `.env`, snapshots and Terraform state, also as `a.snap.gz`. */
 const MAY_HOLD_SECRETS = /^(\..+|.+\.(snap|tfstate)(\..+)?)$/

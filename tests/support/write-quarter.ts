@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { PLANNERS } from '../../harness/cli/planners.ts'
-import { listProofs } from '../../harness/evidence/proofs.ts'
+import { getPart, listProofs } from '../../harness/evidence/proofs.ts'
 import { prepareEvidence, signRun } from '../../harness/evidence/sign.ts'
 import { loadProject } from '../../harness/project/project.ts'
 import type { Proof } from '../../harness/report/run-kind.ts'
@@ -70,6 +70,10 @@ function replayAs(what: Replayed, time: string, proofs: readonly Proof[]): RunRe
   const [plan, events] = JSON.parse(JSON.stringify([kept.plan, kept.events]), shift)
   if (plan.kind === 'drill') {
     Object.assign(plan, { name, objectives, site: { provisioningMs } })
+    for (const each of events) {
+      const page = getPart(setup, `procedure ${each.procedure}`)
+      if (each.origin && page && page !== 'built-in') each.origin = 'user'
+    }
     if (name === 'full-restore') plan.title = 'All nodes are lost with their disks'
     if (what === 'load') plan.title = 'Latency SLO under a sustained load'
     if (!objectives.some(({ kind }) => kind === 'application')) plan.applications = undefined
@@ -117,15 +121,16 @@ export const NIGHTLY_QUARTER: Quarter = {
       standards: ['dora'],
     },
   },
-  runs: Array.from({ length: 91 }, (_, i) => {
-    const day = new Date(Date.UTC(2026, 6, 2 + i)).toISOString().slice(5, 10)
+  runs: Array.from({ length: 92 }, (_, i) => {
+    const day = new Date(Date.UTC(2026, 6, 1 + i)).toISOString().slice(5, 10)
     const special = {
-      19: 'flaky night',
-      40: 'failed night',
-      66: 'flaky night',
-      83: 'snapshot',
+      20: 'flaky night',
+      41: 'failed night',
+      67: 'flaky night',
+      83: 'gaps',
+      84: 'snapshot',
     } as const
-    return [special[i as keyof typeof special] ?? (i % 7 === 3 ? 'long night' : 'night'), day]
+    return [special[i as keyof typeof special] ?? (i % 7 === 4 ? 'long night' : 'night'), day]
   }),
 }
 
@@ -156,7 +161,7 @@ export async function writeQuarter(home: string, quarter: Quarter): Promise<read
     await prepareEvidence(folder, KINDS, operator)
     const filled = readFileSync(review, 'utf8')
       .replace('- Approver:', `$&${approver}`)
-      .replace('| | | |', '| Wait for the node before step 7 | Linus | 31 Aug 2026 |')
+      .replace('| | | |', '| Wait for the node before step 7 | Linus | 2026-08-31 |')
     writeFileSync(review, `${filled}${finding}\n`)
     await signRun(folder, KINDS, { key: join(home, approver ? 'ada' : 'ci'), role: 'operator' })
     if (approver) await signRun(folder, KINDS, { key: join(home, 'grace'), role: 'approver' })

@@ -21,10 +21,14 @@ const MAX_COMPRESSION = 100
  * Reads a whole file of a record.
  * @throws {WrongInput} when it is missing, too large, or no regular file
  */
-export function readText(path: string, maxBytes = MAX_TEXT_BYTES): string {
+export const readText = (path: string, maxBytes?: number): string =>
+  readBytes(path, maxBytes).toString()
+
+/** Like {@link readText}, for a file that a person has written. */
+export function readBytes(path: string, maxBytes = MAX_TEXT_BYTES): Buffer {
   try {
     if (measureFile(path) > maxBytes) throw new Error(`it is larger than ${formatBytes(maxBytes)}`)
-    return readFileSync(path, 'utf8')
+    return readFileSync(path)
   } catch (cause) {
     throw unreadable(path, cause)
   }

@@ -1,0 +1,163 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { afterAll, describe, expect, test } from 'vitest'
+import { callDrill } from '../../tests/support/call-drill.ts'
+import { checkRecord } from '../../tests/support/check-record.ts'
+import { newFolder } from '../../tests/support/new-folder.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
+import { KINDS } from '../cli/kinds.ts'
+import { FORMAT } from '../verdict/record/format.ts'
+import { readActionFile } from './action-file.ts'
+import { buildAudit, summarizeAudit } from './audit.ts'
+import { renderAuditPage } from './audit-page.ts'
+import type { Collection, Expected } from './collection.ts'
+import { type VerifiedRun, verifyRun } from './verify.ts'
+
+const home = mkdtempSync(join(tmpdir(), 'action-file-'))
+afterAll(() => rmSync(home, { recursive: true }))
+
+async function drill(day: number, holds: boolean, name = 'one'): Promise<VerifiedRun> {
+  const record = checkRecord(name, { holds, started: `2026-07-0${day}T03:30:00.000Z` })
+  const folder = writeRun(home, [record], { suite: `day-${day}` })
+  // The page shows the hash of this file.
+  const verified = await verifyRun(folder, KINDS)
+  writeFileSync(join(folder, 'SHA256SUMS'), '')
+  return { ...verified, isSigned: true, review: { ...verified.review, operator: 'a@example.com' } }
+}
+
+function read(text: string) {
+  const path = join(newFolder(), 'corrective-actions.yaml')
+  writeFileSync(path, text)
+  return readActionFile(path)
+}
+
+const POLICY = { standards: [], proofs: [], demands: [], forStandards: [], untested: [] }
+const PERIOD = { since: '2026-07-01', until: '2026-07-05' }
+const FIELDS = { cause: 'The key was disabled', owner: 'Ada', due: 'done' }
+const entry = (runs: readonly (VerifiedRun | string)[], fields: object = {}) => ({
+  runs: runs.map((each) => (typeof each === 'string' ? each : each.run.file.id)),
+  ...FIELDS,
+  ...fields,
+})
+const audit = (
+  drills: readonly VerifiedRun[],
+  entries: readonly object[],
+  collections: Collection[] = [],
+) => buildAudit(drills, POLICY, PERIOD, { entries: read(JSON.stringify(entries)), collections })
+
+const [first, second] = [await drill(1, false), await drill(2, false)]
+const [pass, other, later] = [
+  await drill(3, true),
+  await drill(3, true, 'two'),
+  await drill(4, false),
+]
+
+test.for<[string, readonly VerifiedRun[], readonly object[], says: RegExp]>([
+  ['its entry and a pass', [first, pass], [entry([first])], /1 closed, 0 open/],
+  ['an entry with a due date', [first, pass], [entry([first], { due: '2027-01-01' })], /1 closed/],
+  ['one entry for two runs', [first, second, pass], [entry([first, second])], /1 closed, 0 open/],
+  ['an unsigned failure', [{ ...first, isSigned: false }, pass], [entry([first])], /1 closed/],
+  ['only its entry', [first], [entry([first])], /^Not corrected/],
+  ['a pass of another scenario', [first, other], [entry([first])], /^Not corrected/],
+  ['an unsigned pass', [first, { ...pass, isSigned: false }], [entry([first])], /^Not corrected/],
+  ['an earlier pass', [pass, later], [entry([later])], /^Not corrected/],
+  ['the entry of a later run', [first, second, pass], [entry([second])], /^Passed again.*day-1/],
+  ['the entry of an earlier run', [first, second, pass], [entry([first])], /^Passed again.*day-2/],
+  ...[
+    { cause: 'TBD' },
+    { cause: 'todo: ask' },
+    { cause: ' ' },
+    { owner: 'n/a' },
+    { owner: '<name>' },
+    { owner: null },
+    { due: 'TBD' },
+    { action: '...' },
+  ].map((fields): [string, VerifiedRun[], object[], RegExp] => [
+    JSON.stringify(fields),
+    [first, pass],
+    [entry([first], fields)],
+    /^Passed again.*yaml:1 closes nothing/,
+  ]),
+])('a failure with %s', ([, drills, entries, says]) => {
+  expect(audit(drills, entries).rows[0]?.sentences.join(' ')).toMatch(says)
+})
+
+test('the page lists each run that a finding names, and links to the details of a failure', () => {
+  const built = audit([first, second, pass], [entry([first, second])])
+  const page = renderAuditPage(built, { locate: ({ file }) => file.id })
+  const [findings, runs] = page.split('<h2>Findings')[1]?.split('<h2>Runs') ?? []
+  for (const { run } of [first, second, pass]) expect(runs).toContain(`<small>${run.file.id}`)
+  expect(findings).toContain(`<a href="${first.run.file.id}#one">Details</a>`)
+  expect(findings).toMatch(/The key was disabled.*in no known commit/)
+})
+
+test.for(['', '# No failure so far.\n'])('the file %j has no entry', (text) => {
+  expect(read(text)).toEqual([])
+})
+
+test.for([
+  ['- runs: [a]\n  due: 02.01.2027', ':2: [0].due: write the due date as YYYY-MM-DD'],
+  ['- runs: [a]\n  owener: Ada', ':2: [0].owener: unknown key; did you mean "owner"'],
+  ['- cause: A full disk', ':1: [0]: name the runs'],
+  ['- runs: [reports/a]', 'without a folder'],
+  ['- runs: [a b]', 'Separate IDs by commas'],
+  ['runs: [a]', 'begin each with "- runs:"'],
+  ['- runs: [a]\n  cause: s.Q7dRk2VbN8xTfW3mLzY5cHjA', ':2: remove the secret'],
+] as const)('the file %j is refused', ([text, says]) => {
+  expect(() => read(text)).toThrow(says)
+})
+
+test('the entry that the report prints closes nothing until it is filled in', async () => {
+  const project = newFolder()
+  writeFileSync(join(project, 'vault-drill.yaml'), 'objectives: { rto: 30min, rpo: 1h }')
+  const folder = writeRun(project, [checkRecord('one', { holds: false })])
+  const options = ['--project', project, '--from', project, '--out', join(project, 'a.html')]
+  const report = async () => (await callDrill(['evidence', 'report', ...options])).stdout
+  const [printed = ''] = /^- runs:.*(\n .*)*/m.exec(await report()) ?? []
+  expect(read(printed)).toMatchObject([{ runs: [basename(folder)] }])
+  writeFileSync(join(project, 'corrective-actions.yaml'), printed)
+  expect(await report()).toContain('only a placeholder in: cause, owner, due')
+  expect(readFileSync(join(project, 'a.html'), 'utf8')).toContain('no list of allowed signers')
+})
+
+describe('a gap', () => {
+  const at = (day: number) => `2026-07-0${day}T03:20:00.000Z`
+  const collect = (gap: Partial<Expected>, change: Partial<Collection> = {}): Collection[] => {
+    const lost = { id: 'lost', at: at(2), job: 'drill', isNight: true, problem: 'it has expired' }
+    const got = {
+      id: 'got',
+      at: at(3),
+      job: 'drill',
+      isNight: true,
+      folder: basename(pass.run.folder),
+    }
+    const period = { since: '2026-07-01T00:00:00.000Z', until: at(5) }
+    const expected = [{ ...lost, ...gap }, got]
+    return [
+      { format: FORMAT, source: 'github:a/b', lastNumbers: {}, expected, ...period, ...change },
+    ]
+  }
+  const [FAILED, EXPLAINED] = [{ conclusion: 'failure' }, [entry(['lost'])]]
+
+  test.for<[string, Collection[], readonly object[], readonly VerifiedRun[], isMet: boolean]>([
+    ['of a failed job', collect(FAILED), [], [pass], false],
+    ['of a successful job', collect({ conclusion: 'success' }), [], [pass], false],
+    ['before the period', collect({ at: '2026-06-01T00:00:00.000Z' }), [], [pass], false],
+    ['after the period', collect({ at: at(6) }), [], [pass], true],
+    ['with an entry', collect({}), EXPLAINED, [], true],
+    ['with a placeholder', collect({}), [entry(['lost'], { cause: 'TBD' })], [pass], false],
+    ['of a failed job, with an entry and a pass', collect(FAILED), EXPLAINED, [pass], true],
+    ['of a failed job, with a pass of another job', collect(FAILED), EXPLAINED, [other], false],
+    ['in a collection that ends early', collect({}, { until: at(3) }), EXPLAINED, [pass], false],
+    ['in a collection that begins late', collect({}, { since: at(2) }), EXPLAINED, [pass], false],
+  ])('%s', ([, collections, entries, drills, isMet]) => {
+    expect(audit(drills, entries, collections).isMet).toBe(isMet)
+  })
+
+  test('stays on the first page after it is explained', () => {
+    expect(summarizeAudit(audit([pass], EXPLAINED, collect(FAILED))).sentence).toBe(
+      '1 CI run on 2 Jul 2026 could not be collected (explained, and no evidence).',
+    )
+  })
+})
