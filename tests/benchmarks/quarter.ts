@@ -24,7 +24,11 @@ export async function benchmarkQuarter(count: number): Promise<readonly string[]
   const { project, key, signers, nights, nightBytes } = await writeNights(home.path, count)
   const days = nights.map(({ day }) => day)
   using server = await serveCiApi({
-    kept: nights.map(({ day, zip }, i) => ({ id: count - i, day: day.slice(5), zip })),
+    runs: nights.map(({ day, zip }, i) => {
+      return { number: count - i, at: `${day}T01:50:00Z`, jobs: [{ zip }] }
+    }),
+    crons: [],
+    createdAt: `${days.at(-1)}T00:00:00Z`,
     repository: { default_branch: 'trunk' },
     readZip: (path) => readFileSync(path),
   })

@@ -6,7 +6,7 @@ import type { OrdinaryUser } from './ordinary-user.ts'
 import type { Ended } from './run-shell.ts'
 
 type Variables = Readonly<Record<string, string>>
-type Step = {
+export type Step = {
   readonly id?: string
   readonly name?: string
   readonly if?: string
@@ -21,11 +21,16 @@ const CHOICE = /\$\{\{ (\S+) == '([^']*)' && '([^']*)' \|\| '' \}\}/g
 
 /**
  * Runs the commands of a job in the user's generated workflow, with their conditions, as a GitHub
- * runner would. Actions are only listed.
+ * runner would. Actions are listed, and passed to `act`.
  * @param context the values of expressions, such as `secrets.DRILL_SIGNING_KEY`. Others are empty.
  * @returns the end of each command by the name of its step, and the actions whose condition held
  */
-export async function runGitHubJob(user: OrdinaryUser, job: string, context: Variables) {
+export async function runGitHubJob(
+  user: OrdinaryUser,
+  job: string,
+  context: Variables,
+  act?: (step: Step) => Promise<void>,
+) {
   const workflow = parse(readFileSync(join(user.project, CI_FILES.github), 'utf8'))
   const values = new Map(Object.entries(context))
   const expand = (text: string) =>
@@ -42,9 +47,13 @@ export async function runGitHubJob(user: OrdinaryUser, job: string, context: Var
   const actions: Step[] = []
   for (const step of workflow.jobs[job].steps as readonly Step[]) {
     const hasFailed = Object.values(commands).some(({ status }) => status !== 0)
-    if (!isDue(step.if, hasFailed, values)) continue
+    if (!isDue(step.if, hasFailed, values)) {
+      values.set(`steps.${step.id}.outcome`, 'skipped')
+      continue
+    }
     if (step.run === undefined) {
       actions.push(step)
+      await act?.(step)
       continue
     }
     const own = Object.entries(step.env ?? {}).map(([name, value]) => [name, expand(value)])
@@ -68,8 +77,9 @@ function isDue(condition = '', hasFailed: boolean, values: ReadonlyMap<string, s
   if (hasFailed && !terms.includes('!cancelled()')) return false
   return terms.every((term) => {
     if (term === '!cancelled()') return true
-    const [, name, wanted] = /^([\w.-]+)(?: == '(\w+)')?$/.exec(term) ?? []
+    const [, name, sign, wanted] = /^([\w.-]+)(?: ([=!])= '([^']+)')?$/.exec(term) ?? []
     if (name === undefined) throw new Error(`the test cannot evaluate the condition ${term}`)
-    return wanted === undefined ? Boolean(values.get(name)) : values.get(name) === wanted
+    if (wanted === undefined) return Boolean(values.get(name))
+    return (values.get(name) === wanted) === (sign === '=')
   })
 }

@@ -66,7 +66,8 @@ export async function createUserWithPackage(prepare = ''): Promise<OrdinaryUser>
   return describeUser(home, runShell)
 }
 
-function describeUser(home: string, runIn: typeof runShell): OrdinaryUser {
+/** Returns a user whose scripts `runIn` starts in the folder `dr` of `home`. */
+export function describeUser(home: string, runIn: typeof runShell): OrdinaryUser {
   const project = join(home, 'dr')
   return {
     home,

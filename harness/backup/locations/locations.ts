@@ -21,7 +21,7 @@ export async function listLocation(
   place: string,
   { endpoint, keys }: LocationOptions = {},
 ): Promise<readonly BackupSource[]> {
-  const sources = await list(place, endpoint)
+  const sources = await listAllFiles(place, endpoint)
   return sources
     .filter(({ name }) => !leavesLocation(name, place))
     .filter(({ name }) => sources.length === 1 || !isCompanion(name))
@@ -42,7 +42,11 @@ export async function inspectProtection(
   return (await import('./s3.ts')).inspectS3Bucket(place, endpoint)
 }
 
-async function list(place: string, endpoint: string | undefined): Promise<readonly BackupSource[]> {
+/** Lists each file of a location, with its checksums and signatures, and without any order. */
+export async function listAllFiles(
+  place: string,
+  endpoint?: string,
+): Promise<readonly BackupSource[]> {
   const ofEndpoint = endpoint && findEndpointProblem(endpoint)
   if (ofEndpoint) throw new WrongInput(`invalid endpoint: ${ofEndpoint}`)
   const problem = findLocationProblem(place)

@@ -74,6 +74,11 @@ test('actionlint accepts the jobs for GitHub, and our own workflows', async () =
   for (const shards of [1, 2]) {
     using user = await writeJob('github', ['standby-loss', 'red'], shards)
     await shell(`${actionlint} ${CI_FILES.github}`, user.project)
+    // Our own workflow has the jobs for a bucket of AWS.
+    await user.shell(`rm ${CI_FILES.github}; cd dr
+      echo 'objectives: { rto: 30min, rpo: 1h }\nbackups: { location: gs://acme/ }' > vault-drill.yaml
+      vault-drill init --ci github --shards ${shards}`)
+    await shell(`${actionlint} ${CI_FILES.github}`, user.project)
   }
 })
 
@@ -149,8 +154,8 @@ test('the job for GitLab stores no night with a secret', async () => {
 })
 
 test.for([
-  ['Sunday', '0 3 * * 0', '2027-01-03T03:00:00Z', true],
-  ['Monday', '0 3 * * 1-6', ON_MONDAY.CI_PIPELINE_CREATED_AT, false],
+  ['Sunday', '17 3 * * 0', '2027-01-03T03:00:00Z', true],
+  ['Monday', '17 3 * * 1-6', ON_MONDAY.CI_PIPELINE_CREATED_AT, false],
 ] as const)(
   'whether the night of %s has the restore that its suite lacks',
   async ([, cron, created, hasRestore]) => {

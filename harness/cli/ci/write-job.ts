@@ -6,6 +6,7 @@ import { runGit } from '../../lib/code-version.ts'
 import { readPackageVersion } from '../../lib/package-version.ts'
 import { createRenderer } from '../../lib/template.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
+import { detectStore } from '../../project/location.ts'
 import type { Project } from '../../project/project.ts'
 import { resolveRunbook } from '../../runbook/user-runbook.ts'
 import { getTarget } from '../../sandbox/targets.ts'
@@ -24,20 +25,22 @@ const SIGNING_ENVIRONMENT = 'vault-drill-signing'
 /** Fails unless the run has ended, and has then found none of its secrets in its files. */
 const CHECK_SHARD = `node -e 'const { ended, leaks } = require("./reports/latest/run.json"); process.exit(Number(!ended || Boolean(leaks)))'`
 
-/** The first and the last day of the three months before this one. */
-const SINCE = '$(date -d "$(date +%Y-%m-01) -3 months" +%F)'
-const UNTIL = '$(date -d "$(date +%Y-%m-01) -1 day" +%F)'
-/** A failure of the quarter before may still be open, so its runs are collected too. */
-const EARLIER = '$(date -d "$(date +%Y-%m-01) -6 months" +%F)'
-
 const KEY_PLACES: Readonly<Record<CiSystem, string>> = {
   github: `Create the environment ${SIGNING_ENVIRONMENT}, and limit it to the default branch. Store the private key as its secret DRILL_SIGNING_KEY.`,
-  gitlab: `Store the private key as the protected variable DRILL_SIGNING_KEY, for the environment ${SIGNING_ENVIRONMENT}.`,
+  gitlab: `Store the private key as the protected variable DRILL_SIGNING_KEY, for the environments vault-drill-*.`,
 }
 
-const LAST_STEPS: Readonly<Record<CiSystem, string>> = {
-  github: 'In the settings of Actions, raise the retention of artifacts to 400 days.',
-  gitlab: `Include ${CI_FILES.gitlab} in .gitlab-ci.yml, and add a pipeline schedule. If your "stages" lack "test", change the job's stage. For the quarterly report, see the job vault-drill-report.`,
+const FOR_GITLAB = `Include ${CI_FILES.gitlab} in .gitlab-ci.yml, and add a pipeline schedule, such as "17 3 * * *". If your "stages" lack "test", change the job's stage. For the quarterly report, see the job vault-drill-report.`
+
+/** How a job can read the real backups: with a role of AWS, or on a runner of the team. */
+const ACCESS = {
+  aws: 'DRILL_BACKUPS_ROLE to an IAM role',
+  runner: 'DRILL_BACKUPS_RUNNER to the label of a runner',
+}
+
+function chooseAccess({ backups, hasKey }: Project): keyof typeof ACCESS | undefined {
+  if (!hasKey(['backups', 'location'])) return undefined
+  return detectStore(backups.location) === 's3' && !backups.endpoint ? 'aws' : 'runner'
 }
 
 /**
@@ -64,11 +67,16 @@ export async function writeCiJob(system: CiSystem, project: Project, shards = 1)
   const job = await renderCiJob(system, project, shards)
   mkdirSync(dirname(path), { recursive: true })
   writeFileSync(path, job)
-  return `Wrote ${path}. To finish:
-  1. Commit the job and the project, with ${namePackage()} beside ${project.file}. Or set PACKAGE in the job to its URL.
-  2. Create a key with "ssh-keygen -t ed25519 -N '' -f ~/drill-key", and set SIGNER in the job. List its address and the public key in allowed_signers, beside ${project.file}.
-  3. ${KEY_PLACES[system]}
-  4. ${LAST_STEPS[system]}`
+  const access = chooseAccess(project)
+  const steps = [
+    `Commit the job and the project, with ${namePackage()} beside ${project.file}. Or set PACKAGE in the job to its URL.`,
+    `Create a key with "ssh-keygen -t ed25519 -N '' -f ~/drill-key", and set SIGNER in the job. List its address and the public key in allowed_signers, beside ${project.file}.`,
+    KEY_PLACES[system],
+    system === 'gitlab' && FOR_GITLAB,
+    access &&
+      `Set the variable ${ACCESS[access]} that can only read the backups, and DRILL_RECORDS to where your scheduled snapshot test stores its records. See docs/guides/ci.md.`,
+  ].filter(Boolean)
+  return [`Wrote ${path}. To finish:`, ...steps.map((text, i) => `  ${i + 1}. ${text}`)].join('\n')
 }
 
 /**
@@ -96,17 +104,9 @@ type CiJob = {
 /** Fills the template of a CI system. */
 export function fillCiJob(system: CiSystem, { folder, jobs, shards }: CiJob): string {
   const fixed = { signingEnvironment: SIGNING_ENVIRONMENT, checkShard: CHECK_SHARD }
-  const period = { since: SINCE, until: UNTIL, earlier: EARLIER }
-  const paths = {
-    project: `./${folder}`,
-    package: `./${folder}${namePackage()}`,
-    signers: `./${folder}allowed_signers`,
-  }
-  // GitHub's expressions use Liquid's usual delimiters.
-  const delimiters = { outputDelimiterLeft: '<%=', outputDelimiterRight: '%>' }
-  const values = { ...fixed, ...period, ...paths, jobs, shards }
-  const fill = createRenderer('shell in YAML', values, delimiters)
-  return fill(readFileSync(join(import.meta.dirname, `${system}.liquid`), 'utf8'))
+  const backups = chooseAccess(project)
+  const values = { ...fixed, packed: namePackage(), jobs, folder, shards, backups }
+  return liquid.parseAndRenderSync(template, values)
 }
 
 const namePackage = (): string => `vault-drill-${readPackageVersion()}.tgz`
