@@ -85,7 +85,7 @@ test.for([
     const words = bash([stubs, ...commands].join('\n'))
     for (const target of ['docker', 'kubernetes'])
       expect(words).toContain(`\0${nightly}\0${weekly}\0--on\0${target}\0--project\0./${folder}/\0`)
-    expect(words).toContain(`\0--signers\0./${folder}/allowed_signers\0`)
+    expect(words).toContain(`\0report\0--project\0./${folder}/\0`)
   })
   return fc.assert(property, SEARCH)
 })

@@ -102,7 +102,7 @@ test.for([
   ['- cause: A full disk', ':1: [0]: name the runs'],
   ['- runs: [reports/a]', 'without a folder'],
   ['- runs: [a b]', 'Separate IDs by commas'],
-  ['runs: [a]', 'begin each with "- runs:"'],
+  ['runs: [a]', 'begin each entry with "- runs:"'],
   ['- runs: [a]\n  cause: s.Q7dRk2VbN8xTfW3mLzY5cHjA', ':2: remove the secret'],
 ] as const)('the file %j is refused', ([text, says]) => {
   expect(() => read(text)).toThrow(says)

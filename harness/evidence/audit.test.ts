@@ -483,7 +483,7 @@ describe('a project with a runbook of its own', () => {
 
   test.each([
     ['start-nodes', /^not measured: .*built-in restore-cluster, but the team has its own runbook/],
-    ['restore-cluster', /^met: .*The team's own restore-cluster, and the built-in backup ran/],
+    ['restore-cluster', /^met: .*The team's own restore-cluster ran, with the built-in backup/],
     ['check-backup', /^met: .*The built-in .* ran, and no procedure of the team/],
   ])('that has %s', async (name, says) => {
     const { RTO, RPO } = await audit([await drill('restore', '08-18', owning(name))], owning(name))

@@ -50,9 +50,8 @@ function describeProcedures({ kind, verdict }: ScenarioRun): readonly string[] {
       ' and ',
     ),
   )
-  const whose = [own && `the team's own ${own}`, builtIn && `the built-in ${builtIn}`]
-  if (own) return [`${whose.filter(Boolean).join(', and ')} ran`]
-  return builtIn ? [`${whose[1]} ran, and no procedure of the team`] : []
+  if (own) return [`The team's own ${own} ran${builtIn && `, with the built-in ${builtIn}`}`]
+  return builtIn ? [`The built-in ${builtIn} ran, and no procedure of the team`] : []
 }
 
 /** The procedure that restores a whole cluster. */

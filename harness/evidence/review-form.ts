@@ -136,7 +136,7 @@ function readRow(
   if (failure === '' && id === '') return { why: cells.some(Boolean) && 'the row names no finding' }
   const placeholder = [action, owner].find((cell) => cell !== '' && isPlaceholder(cell))
   return {
-    row: { failure, action: placeholder ? '' : action, owner, due, id },
+    row: { failure, action, owner, due, id, ...(placeholder && { action: '', due: '' }) },
     why: placeholder
       ? `"${placeholder}" is a placeholder; fill in the cell, or leave it empty`
       : due !== '' && !isDue(due) && DUE_FORMS,

@@ -6,8 +6,8 @@ import { dirname, join } from 'node:path'
 import { z } from 'zod'
 import {
   type Collection,
-  earliest,
   type Expected,
+  earliest,
   latest,
   readCollection,
   readCollections,

@@ -4,9 +4,9 @@
  */
 
 import { basename } from 'node:path'
-import { parse } from 'yaml'
 import { z } from 'zod'
 import { latest } from '../../evidence/collection.ts'
+import { readYamlValues } from '../../lib/yaml.ts'
 import type { Api } from './api.ts'
 import { type History, type Job, LEEWAY_MS, type Service, Time } from './history.ts'
 
@@ -164,7 +164,7 @@ async function readCrons(api: Api, file: string) {
   const path = `contents/.github/workflows/${encodeURIComponent(file)}`
   const { content = '' } = (await api.find(path, z.object({ content: z.string() }), 'a file')) ?? {}
   const text = Buffer.from(content, 'base64').toString()
-  return Triggers.safeParse(parse(text, { logLevel: 'silent' })).data?.on.schedule ?? []
+  return Triggers.safeParse(readYamlValues(text)[0]).data?.on.schedule ?? []
 }
 
 /** Lists what each attempt of a run should have uploaded. */

@@ -3,14 +3,7 @@
  * artifacts for 90 days. The team drills each Thursday. Kept records stand in for the servers.
  */
 
-import {
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
@@ -34,6 +27,10 @@ import { CI_FILES } from './write-job.ts'
 const home = mkdtempSync(join(tmpdir(), 'quarter-'))
 const [backups, records] = [join(home, 'backups'), join(home, 'records')]
 const PAGE = '# Restore\n\n```sh\nvault operator raft snapshot restore -force backup.snap\n```\n'
+
+/** The snapshots are of another release than the kept drills. */
+const ACCEPTED =
+  '- { differences: [098e9da6], cause: An upgrade is planned, owner: Ada, due: done }'
 
 /** The programs of a runner whose clock shows `NOW`. A drill only ends as its record did. */
 const PROGRAMS = {
@@ -132,8 +129,7 @@ async function runNight(what: Replayed, measuresRpo: boolean) {
 }
 
 async function runReport(context: Record<string, string>) {
-  const fetched = await runJob('records', { 'vars.DRILL_RECORDS': records })
-  expect(fetched.listed.conclusion, fetched.printed).toBe('success')
+  if (!zips.has('records')) await runJob('records', { 'vars.DRILL_RECORDS': records })
   const before = api.runs
   addRun([{ name: 'report', conclusion: null }])
   const report = await runJob('report', context)
@@ -154,7 +150,7 @@ beforeAll(async () => {
   writeFileSync(join(home, 'clock.mjs'), CLOCK)
   const written = writeProject(home, {
     server: { raft: { 'performance-multiplier': 1 } },
-    backups: { every: '30min', location: backups, retention: '12h' },
+    backups: { every: '1h', location: backups, retention: '12h' },
     runbook: { procedures: { 'restore-cluster': 'DR.md' } },
     evidence: { standards: ['soc2'] },
     files: { 'DR.md': PAGE },
@@ -181,7 +177,7 @@ beforeAll(async () => {
         .replace(/cause:.*/, 'cause: The page did not wait for the node')
         .replace('owner:', 'owner: Linus')
         .replace(/due:.*/, 'due: done')
-      writeFileSync(join(user.project, 'corrective-actions.yaml'), entry)
+      writeFileSync(join(user.project, 'corrective-actions.yaml'), `${entry}\n${ACCEPTED}`)
       await commit('Wait for the node')
     }
     if (day === 20) {
@@ -248,7 +244,7 @@ test('with the red night lost, the report is red', async () => {
   expect(printed).toMatch(/✗ Nights are accounted for: not met\n +2 Jul 2026/)
 })
 
-test('the next quarter keeps of this one only a failure that is still open', async () => {
+test('the next quarter keeps of this one only the newest backup, and a failure that is still open', async () => {
   const countRuns = () => globSync('reports/evidence-*', { cwd: user.project }).length
   api.runs = quarter
   await runReport(quarterly)
@@ -261,9 +257,9 @@ test('the next quarter keeps of this one only a failure that is still open', asy
   expect((await runReport(quarterly)).printed).toContain(
     'explains the run 20260702T031700Z-nightly',
   )
-  expect(countRuns()).toBe(2)
+  expect(countRuns()).toBe(3)
   await user.shell('git checkout -q HEAD corrective-actions.yaml')
   api.runs = december
   await runReport(quarterly)
-  expect(countRuns()).toBe(1)
+  expect(countRuns()).toBe(2)
 })

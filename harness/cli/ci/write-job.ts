@@ -91,7 +91,7 @@ export async function renderCiJob(system: CiSystem, project: Project, shards = 1
   const catalogue = await readCatalogue([], project, getTarget(target))
   const scenarios = select(catalogue, { names: [], suite: 'nightly' })
   const jobs = planAdditions([...demands, ...forStandards], { target, scenarios })
-  return fillCiJob(system, { folder, jobs, shards })
+  return fillCiJob(system, { folder, jobs, shards, backups: chooseAccess(project) })
 }
 
 type CiJob = {
@@ -99,14 +99,19 @@ type CiJob = {
   readonly folder: string
   readonly jobs: readonly Additions[]
   readonly shards: number
+  /** Unset if the project names no backups. */
+  readonly backups?: keyof typeof ACCESS | undefined
 }
 
 /** Fills the template of a CI system. */
-export function fillCiJob(system: CiSystem, { folder, jobs, shards }: CiJob): string {
+export function fillCiJob(system: CiSystem, { folder, jobs, shards, backups }: CiJob): string {
   const fixed = { signingEnvironment: SIGNING_ENVIRONMENT, checkShard: CHECK_SHARD }
-  const backups = chooseAccess(project)
-  const values = { ...fixed, packed: namePackage(), jobs, folder, shards, backups }
-  return liquid.parseAndRenderSync(template, values)
+  const paths = { project: `./${folder}`, package: `./${folder}${namePackage()}` }
+  // GitHub's expressions use Liquid's usual delimiters.
+  const delimiters = { outputDelimiterLeft: '<%=', outputDelimiterRight: '%>' }
+  const values = { ...fixed, ...paths, jobs, shards, backups }
+  const fill = createRenderer('shell in YAML', values, delimiters)
+  return fill(readFileSync(join(import.meta.dirname, `${system}.liquid`), 'utf8'))
 }
 
 const namePackage = (): string => `vault-drill-${readPackageVersion()}.tgz`
