@@ -253,7 +253,10 @@ test('the name of a file cannot make its link an address', () => {
 
 test('a review with deeply nested Markdown is read', async () => {
   const { run } = copyRun()
-  writeFileSync(join(run, 'review.md'), `${'>'.repeat(2e4)} a\n\n| a | b |\n|-|-|\n| c \\| d | e |`)
+  writeFileSync(
+    join(run, 'review.md'),
+    `${'>'.repeat(2e4)} a\n\n|Finding|Corrective action|Owner|Due date|\n|-|-|-|-|\n| c \\| d | e | | |`,
+  )
   const { review } = await verifyRun(run, KINDS)
   expect(review.actions[0]).toMatchObject({ failure: 'c | d', action: 'e' })
 })

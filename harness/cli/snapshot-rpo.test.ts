@@ -424,7 +424,7 @@ test('a signed record verifies, and is in the audit report, but is no drill', as
   expect(await evidence('verify', folder, '--signers', signers)).toMatchObject({ status: 0 })
 
   const audit = join(root, 'audit.html')
-  const runs = ['--from', out, '--project', project]
+  const runs = ['--from', out, '--project', project, '--signers', signers]
   const { stdout } = await evidence('report', ...runs, '--out', audit)
   expect(stdout).toContain('RPO: not measured')
 

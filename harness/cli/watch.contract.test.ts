@@ -190,6 +190,8 @@ describe.each<Product>(['vault', 'openbao'])('%s', (product) => {
       'report',
       '--from',
       dirname(path),
+      '--signers',
+      signers,
       '--out',
       audit,
     ])
