@@ -6,7 +6,7 @@
 import { globSync, mkdirSync, mkdtempSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import { type CiApi, type CiJob, serveCiApi } from '../../../tests/support/ci-api.ts'
 import { datedSnapshot } from '../../../tests/support/dated-snapshot.ts'
@@ -242,6 +242,20 @@ test('with the red night lost, the report is red', async () => {
   const { listed, printed } = await runReport(quarterly)
   expect(listed.conclusion).toBe('failure')
   expect(printed).toMatch(/✗ Nights are accounted for: not met\n +2 Jul 2026/)
+})
+
+test('the job for GitLab, which keeps its artifacts, reports the same quarter', async () => {
+  Object.assign(api, { runs: quarter, retentionDays: 400 })
+  onTestFinished(() => void Object.assign(api, { retentionDays: 90 }))
+  await user.shell('git clean -qfdx; vault-drill init --ci gitlab')
+  const jobs = parse(readFileSync(join(user.project, CI_FILES.gitlab), 'utf8'))
+  const script = ['records', 'report'].flatMap((name) => jobs[`vault-drill-${name}`].script)
+  const DRILL_SIGNING_KEY = readFileSync(join(home, 'key'), 'utf8')
+  const own = { CI_PROJECT_PATH: 'acme/dr', DRILL_REPORT: '1', DRILL_RECORDS: records }
+  const env = { ...jobs['.vault-drill'].variables, ...own, DRILL_SIGNING_KEY }
+  expect(await user.shell(script.join('\n'), { env })).toMatch(
+    /2026-07-01 to 2026-09-30.*1 closed.*All 7 requirements are met/s,
+  )
 })
 
 test('the next quarter keeps of this one only the newest backup, and a failure that is still open', async () => {
