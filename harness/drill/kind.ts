@@ -10,7 +10,6 @@ import { toSandboxFacts } from '../verdict/record/cluster-facts.ts'
 import { findChecks } from '../verdict/record/find-events.ts'
 import type { Event } from '../verdict/record/record.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
-import { describePerson } from '../verdict/record/signature.ts'
 import { findDeletions } from './judge/deletions.ts'
 import { toTimelineRows } from './judge/facts.ts'
 import { judgeDrill } from './judge/judge.ts'
@@ -76,7 +75,7 @@ function listDrillSections(scenario: ScenarioRun<Plan>, events: readonly Event[]
   const steps = manual.map((step) => {
     const { procedure, number, title, asked = '', by, manualMs } = step
     const assumed = manualMs === 0 ? '' : `; ${formatMs(manualMs)} assumed`
-    const status = by === undefined ? `skipped${assumed}` : `done by ${describePerson(by)}`
+    const status = by === undefined ? `skipped${assumed}` : `done by ${by} (as stated)`
     const when = step.isAfterRecovery ? ' (after the recovery)' : ''
     return [`${procedure}, step ${number}: ${title}${when}`, asked, status]
   })

@@ -94,7 +94,7 @@ describe('an archive', { timeout: 60_000 }, () => {
     const out = ['--out', join(home, 'page.html')]
     expect(await report(...out)).toMatchObject({
       status: 1,
-      stdout: expect.stringMatching(/RTO of the cluster: not measured.*no list of allowed/s),
+      stdout: expect.stringMatching(/✗ RTO of the cluster.*no list of allowed/s),
     })
     expect((await report('--archive', join(home, 'a.tar.gz'), ...AUTHOR)).status).toBe(64)
     sh('cp "$SIGNERS" .', options[options.indexOf('--project') + 1] as string)

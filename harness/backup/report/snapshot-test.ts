@@ -2,7 +2,6 @@ import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
 import type { Metric, ScenarioRun } from '../../report/run-kind.ts'
 import type { Section } from '../../report/section.ts'
-import { describePerson } from '../../verdict/record/signature.ts'
 import type { SnapshotPlan } from '../record/plan.ts'
 
 /** Lists what a snapshot test restored, on which server, and who ran it. */
@@ -18,7 +17,7 @@ export function listSnapshotSections({ plan, verdict }: ScenarioRun<SnapshotPlan
     ['Peers', peers.join(', ')],
     ['Warning', warning && `the snapshot has ${warning}`],
     ['Skipped', skipped.map((other) => `${other.name}: ${other.is}`).join('; ')],
-    ['Tested by', describePerson(by)],
+    ['Tested by', `${by} (as stated)`],
   ]
   return [
     { title: 'Snapshot', rows: facts.filter((row): row is string[] => Boolean(row[1])) },

@@ -291,7 +291,7 @@ function sshKeygen(args: readonly string[], folder?: string) {
 }
 
 /**
- * Names a person in any output. A key proves only the address that the allowed signers list for it,
+ * Names a signer in any output. A key proves only the address that the allowed signers list for it,
  * and not the name beside that address. So a verified person is shown by the address alone.
  * @param isVerified {@link checkSigner} has accepted their signature
  */
