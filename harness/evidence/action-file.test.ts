@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
@@ -11,7 +11,8 @@ import { FORMAT } from '../verdict/record/format.ts'
 import { readActionFile } from './action-file.ts'
 import { buildAudit, summarizeAudit } from './audit.ts'
 import { renderAuditPage } from './audit-page.ts'
-import type { Collection, Expected } from './collection.ts'
+import { type Collection, type Expected, readCollections } from './collection.ts'
+import { pruneCollected } from './prune.ts'
 import { type VerifiedRun, verifyRun } from './verify.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'action-file-'))
@@ -153,6 +154,20 @@ describe('a gap', () => {
     ['in a collection that begins late', collect({}, { since: at(2) }), EXPLAINED, [pass], false],
   ])('%s', ([, collections, entries, drills, isMet]) => {
     expect(audit(drills, entries, collections).isMet).toBe(isMet)
+  })
+
+  test('replaces an invalid run of an earlier period when the folder is pruned', () => {
+    const [reports, folder] = [newFolder(), basename(pass.run.folder)]
+    mkdirSync(join(reports, folder))
+    const problems = [{ kind: 'invalid', text: 'the key is unknown' } as const]
+    const drills = [{ ...pass, run: { ...pass.run, problems } }]
+    const later = { since: '2026-07-04', until: '2026-07-05' }
+    const built = buildAudit(drills, POLICY, later, { collections: collect({}) })
+    expect(pruneCollected(reports, built)).toBe(1)
+    expect(readCollections(reports)[0]?.expected.map(({ problem }) => problem)).toEqual([
+      'it has expired',
+      'its run was invalid',
+    ])
   })
 
   test('stays on the first page after it is explained', () => {

@@ -22,7 +22,7 @@ const Expected = z.strictObject({
   /** The folder of the run, beside this list. */
   folder: z
     .string()
-    .regex(/^evidence-\d+$/)
+    .regex(/^\w[\w-]*$/)
     .optional(),
   /** Why there is no run. */
   problem: z.string().optional(),

@@ -3,11 +3,12 @@ import { basename, join } from 'node:path'
 import { type Audit, hasSameTable, rebuildAudit } from './audit.ts'
 import { latest, writeCollection } from './collection.ts'
 import { getDay } from './period.ts'
-import type { VerifiedRun } from './verify.ts'
+import { isInvalid, type VerifiedRun } from './verify.ts'
 
 /**
  * Deletes the collected runs from before the period that the report does not need, and forgets the
- * explained gaps of that time. Open failures stay. Returns the number of deleted runs.
+ * explained gaps of that time. Open failures stay. An invalid run becomes a gap, which an entry can
+ * explain, so that a bundle does not keep each later report red. Returns the number of deleted runs.
  */
 export function pruneCollected(reports: string, audit: Audit): number {
   const { drills, runs, gaps, period, context } = audit
@@ -20,25 +21,24 @@ export function pruneCollected(reports: string, audit: Audit): number {
     runs.includes(drill) ||
     // A review may accept a difference for good.
     drill.review.actions.some(({ action }) => action !== '')
-  if (!hasSameTable(audit, rebuildAudit(audit, drills.filter(isNeeded)))) return 0
-  const unneeded = new Set(
-    drills.filter((drill) => !isNeeded(drill)).map(({ run }) => basename(run.folder)),
-  )
+  const isSame = hasSameTable(audit, rebuildAudit(audit, drills.filter(isNeeded)))
+  const listFolders = (some: readonly VerifiedRun[]) =>
+    new Set(some.map(({ run }) => basename(run.folder)))
+  const unneeded = listFolders(drills.filter((drill) => isSame && !isNeeded(drill)))
+  const invalid = listFolders(drills.filter(isInvalid))
   const start = new Date(period.since).toISOString()
-  let deleted = 0
+  const deleted: string[] = []
   for (const collection of context.collections) {
-    const dropped = collection.expected.filter(
-      ({ id, at, folder = '', problem }) =>
-        at < start && (problem ? !gaps.some((gap) => gap.id === id) : unneeded.has(folder)),
-    )
-    const expected = collection.expected.filter((each) => !dropped.includes(each))
-    const since = latest(collection.since, start)
-    writeCollection(reports, { ...collection, since, expected })
-    for (const { folder, problem } of dropped) {
-      if (folder === undefined || problem) continue
-      rmSync(join(reports, folder), { recursive: true })
-      deleted++
-    }
+    const expected = collection.expected.flatMap((each) => {
+      const { id, at, folder = '', problem } = each
+      if (at >= start) return each
+      if (problem) return gaps.some((gap) => gap.id === id) ? each : []
+      if (!unneeded.has(folder) && !invalid.has(folder)) return each
+      deleted.push(folder)
+      return invalid.has(folder) ? { ...each, problem: 'its run was invalid' } : []
+    })
+    writeCollection(reports, { ...collection, since: latest(collection.since, start), expected })
   }
-  return deleted
+  for (const folder of deleted) rmSync(join(reports, folder), { recursive: true })
+  return deleted.length
 }
