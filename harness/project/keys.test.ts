@@ -60,13 +60,14 @@ test.for([
   expect(readsKey(code, key)).toBe(isRead)
 })
 
-/** limits.ts reads these keys by a computed name. */
+/** limits.ts and the judges of backups read these keys by a computed name. */
 const READ_IN_A_LOOP = [
   ...Object.keys(TIMED).flatMap((name) =>
     ['', '.limit', '.informational'].map((key) => `objectives.overrides.${name}${key}`),
   ),
   'objectives.latency.list',
   'objectives.overrides.latency.list',
+  ...['token-expires', 'only-on-node', 'stopped-job'].map((key) => `backups.accept.${key}`),
 ]
 
 test('each key of the project file is read', () => {

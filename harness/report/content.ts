@@ -140,7 +140,7 @@ export function listRunCaveatSections(scenarios: readonly ScenarioRun[]): readon
 }
 
 /** Lists the caveats, except one that is already shown as the reason for the result. */
-export const listFurtherCaveats = (verdict: Verdict): readonly CaveatOrDoubt[] =>
+const listFurtherCaveats = (verdict: Verdict): readonly CaveatOrDoubt[] =>
   verdict.caveats.filter((each) => toSentence(describeCaveat(each)) !== joinReason(verdict))
 
 /** Lists the conditions under which the objectives of a verdict were measured. */

@@ -20,7 +20,7 @@ export type Caveat<Code extends AnyCode = CaveatCode> = {
 /** A verdict also lists its doubts among its caveats. */
 export type CaveatOrDoubt = Caveat<AnyCode>
 
-export type CaveatCode = keyof typeof CAVEATS
+type CaveatCode = keyof typeof CAVEATS
 type AnyCode = keyof typeof RULES
 
 type Wording<Data> = {

@@ -81,7 +81,7 @@ runs:
 
   - name: damaged-disk-kept
     edits:
-      - [runbook/steps/replace-nodes.md, "{% include 'replace-hosts' %}", ""]
+      - [runbook/steps/replace-nodes.md, "{% include 'replace-hosts', was_removed: true %}", ""]
       - [runbook/steps/replace-nodes.md, "check until caught-up", "echo caught up"]
       - [runbook/steps/replace-nodes.md, "check healthy", "echo the cluster is healthy"]
     command: run node-replacement:damaged-disk --product vault

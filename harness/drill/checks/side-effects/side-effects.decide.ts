@@ -112,8 +112,9 @@ export class SideEffects {
     }
     this.#damages = [...this.#damages, { changes, requests: [...requests], unread }]
     const own = changes.filter((change) => this.#isByFunction(change, requests))
-    if (before === undefined || own.length + unread.length === 0) return
-    const touched = { incident, changes: own, unread, before, afterFault: after }
+    const hidden = unread.filter((part) => before && hasPart(before, part))
+    if (before === undefined || own.length + hidden.length === 0) return
+    const touched = { incident, changes: own, unread: hidden, before, afterFault: after }
     this.#touched = [...this.#touched, { ...touched, procedures: new Set() }]
   }
 
