@@ -16,6 +16,7 @@ import {
 import { describeLimitation, isMinorReplacement, isSetup } from '../verdict/caveats.ts'
 import { DEFAULT_SOURCE } from '../verdict/record/objectives.ts'
 import { describePerson, hashChecksumFile } from '../verdict/record/signature.ts'
+import { isDone } from './action-fields.ts'
 import { type Audit, summarizeAudit } from './audit.ts'
 import { type Finding, summarizeFinding } from './corrective-actions.ts'
 import { countsAsEvidence } from './drills.ts'
@@ -288,7 +289,7 @@ function tabulateFinding(finding: Finding<VerifiedRun>, link: Link) {
 const tabulateEntry = (entry: Entry): readonly (Html | string)[] => [
   html`${[entry.cause, entry.action].filter(Boolean).map(toSentence).join(' ')}<small>${describeCommit(entry)}</small>`,
   entry.owner,
-  entry.due,
+  isDone(entry.due) ? entry.due : formatDay(entry.due),
 ]
 
 /** Puts several rows into one. */

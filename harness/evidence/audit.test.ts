@@ -1146,7 +1146,9 @@ test('a restore that takes twice as long has twice the bar, whatever is assumed'
     { title: '', status: 'met', sentences: [], evidence: [], results },
     PERIOD,
   )
-  expect(chart && chart.text).toMatch(/enlarged[^>]*height="12.0".*enlarged[^>]*height="24.0"/s)
+  expect(chart ? chart.text : chart).toMatch(
+    /enlarged[^>]*height="12.0".*enlarged[^>]*height="24.0"/s,
+  )
 })
 
 test('a watch of the sandbox is neither evidence nor a finding', async () => {

@@ -122,7 +122,8 @@ test("only a scenario that runs the team's restore-cluster proves the RTO", asyn
   const runPage = (procedure: string, listedAs?: string) =>
     changeEvents(
       (each) =>
-        each.type === 'step' && each.procedure === 'restore-cluster' && { procedure, listedAs },
+        each.type === 'step' &&
+        each.procedure === 'restore-cluster' && { procedure, listedAs, origin: 'user' },
     )
   const [own, quick] = [runPage('DR.md', 'restore-cluster'), runPage('DR.md')]
   expect(listProven(await audit('our:restore', RESTORE, own, team))).toBe('rto rpo')

@@ -17,7 +17,7 @@ const { demands } = await readPolicy(loadProject(CHECKOUT), PLANNERS)
 /** Lists what the commands of the workflow plan on a Sunday, such as `full-restore docker`. */
 async function listScheduled(): Promise<readonly string[]> {
   const workflow = readFileSync(join(CHECKOUT, CI_FILES.github), 'utf8')
-  const onSunday = workflow.replaceAll(/\$\{\{ \S+ == '0 3 \* \* 0' && '(.*?)' .*?\}\}/g, '$1')
+  const onSunday = workflow.replaceAll(/\$\{\{ \S+ == '17 3 \* \* 0' && '(.*?)' .*?\}\}/g, '$1')
   const scheduled = []
   for (const [, names = '', on = ''] of onSunday.matchAll(
     /run: vault-drill run (.*) --on (\w+)/g,

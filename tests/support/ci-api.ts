@@ -110,7 +110,7 @@ type Found =
   | { readonly zip: string | undefined }
 
 /** The ID of a job, and of its artifact. */
-export const getJobId = ({ number }: CiRun, index: number): number => 100 * number + index
+const getJobId = ({ number }: CiRun, index: number): number => 100 * number + index
 
 function respond(api: CiApi, pathname: string): Found | undefined {
   const oldest = Date.now() - hours(24 * (api.retentionDays ?? Infinity))

@@ -24,7 +24,7 @@ export type Job = Omit<Expected, 'folder' | 'problem'> & {
   readonly isRunning: boolean
 }
 
-export type Schedule = {
+type Schedule = {
   readonly cron: string
   readonly timezone: string
   /** No night is expected before this time. */
