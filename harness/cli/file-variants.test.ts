@@ -149,7 +149,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
   'a Compose file': {
     file: 'compose.yaml',
     reader: 'only we',
-    text: `${HEAD}services:\n  shop:\n    image: shop:7\n`,
+    text: `${HEAD}services:\n  shop:\n    image: shop:7\n    healthcheck: { test: curl localhost }\n`,
     read: () => JSON.stringify(readCompose({ name: 'shop', compose: 'compose.yaml' }, {})),
     shows: 'shop:7',
   },
@@ -185,16 +185,17 @@ const KINDS: Readonly<Record<string, Kind>> = {
     reader: 'the server',
     text: `${HEAD}storage "raft" {\n  path = "/srv/vault"\n}\nlistener "tcp" {\n  address = "0.0.0.0:8200"\n  tls_disable = true\n}\napi_addr = "http://vault-1:8200"\ncluster_addr = "https://vault-1:8201"\ndisable_mlock = true\n`,
     project: { server: { config: 'vault.hcl' } },
-    read: dryRun('leader-crash'),
-    shows: 'your configuration',
+    // A dry run would start a server, if this host has Docker.
+    read: () => JSON.stringify(resolveSystem(loadProject('.')).cluster.config),
+    shows: '/srv/vault',
   },
   'a policy': {
     file: 'app.hcl',
     reader: 'the server',
     text: `${HEAD}path "secret/*" {\n  capabilities = ["read"]\n}\n`,
     project: { server: { policies: 'app.hcl' } },
-    read: dryRun('leader-crash'),
-    shows: 'leader-crash',
+    read: () => Object.keys(resolveSystem(loadProject('.')).cluster.policies ?? {}).join(),
+    shows: 'app',
   },
   'a script': {
     file: 'start.sh',

@@ -6,7 +6,6 @@ import {
   CST,
   type Document,
   type DocumentOptions,
-  type ErrorCode,
   isScalar,
   Lexer,
   LineCounter,
@@ -14,6 +13,7 @@ import {
   Parser,
   type SchemaOptions,
   visit,
+  type YAMLError,
   YAMLParseError,
 } from 'yaml'
 import { formatBytes } from './bytes.ts'
@@ -43,27 +43,41 @@ export function parseYaml(
   const composer = new Composer({ logLevel: 'error', ...options, uniqueKeys: false })
   const documents = [...composer.compose(readTokens(text, lineCounter), true, text.length)]
   for (const document of documents) {
+    const [first] = [...document.errors, ...(uniqueKeys ? findRepeatedKey(document) : [])]
     // A wrong space comes first, because it causes the other errors.
-    document.errors = [
-      ...findWrongSpace(document, text),
-      ...document.errors,
-      ...(uniqueKeys ? findRepeatedKey(document) : []),
-    ].slice(0, 1)
-    for (const error of document.errors) {
-      const { line, col } = lineCounter.linePos(error.pos[0])
-      const [written = ''] = text.slice(lineCounter.lineStarts[line - 1]).split('\n', 1)
-      error.linePos = [{ line, col }]
-      error.message = CAUSES.find(([pattern]) => pattern.test(written))?.[1] ?? error.message
-    }
+    const error = findWrongSpace(document, text) ?? (first && nameCause(first, text, lineCounter))
+    if (error) error.linePos = [lineCounter.linePos(error.pos[0])]
+    document.errors = error ? [error] : []
   }
   return documents as [Document.Parsed]
 }
 
-/** Causes that the line of an error shows, and that the library's message may not name. */
-const CAUSES: readonly (readonly [line: RegExp, message: string])[] = [
-  [/^ *\t/, 'this line is indented with a tab, and YAML needs spaces'],
-  [/^```/, 'this line is a code fence of Markdown; keep only the text between the fences'],
-]
+/** A mistake from copying or editing a file. Unlike some other errors, no YAML parser forgives it. */
+export class DamagedYaml extends YAMLParseError {
+  constructor(offset: number, message: string) {
+    super([offset, offset + 1], 'UNEXPECTED_TOKEN', message)
+  }
+}
+
+/** Replaces an error whose line shows a cause that the library's message may not name. */
+function nameCause(error: YAMLError, text: string, lines: LineCounter): YAMLError {
+  const [at] = error.pos
+  const [line = ''] = text.slice(lines.lineStarts[lines.linePos(at).line - 1]).split('\n', 1)
+  const [, space] = /^ *([^\S ])/.exec(line) ?? []
+  if (space === '\t')
+    return new DamagedYaml(at, 'this line is indented with a tab, and YAML needs spaces')
+  if (space !== undefined) return refuseSpace(at, space)
+  if (!line.startsWith('```')) return error
+  return new DamagedYaml(
+    at,
+    'this line is a code fence of Markdown; keep only the text between the fences',
+  )
+}
+
+function refuseSpace(offset: number, space: string): DamagedYaml {
+  const { name, wayOut } = describeCharacter(space)
+  return new DamagedYaml(offset, `YAML takes ${name} for text; ${wayOut}`)
+}
 
 /** Checks the limits while the parser runs, so that an absurd file is refused early. */
 function* readTokens(text: string, lines: LineCounter): Generator<CST.Token> {
@@ -87,20 +101,17 @@ function* readTokens(text: string, lines: LineCounter): Generator<CST.Token> {
 /** A space that is not ASCII, where YAML needs a plain one. It would become a part of a key or a value. */
 const WRONG_SPACE = /(?:[^\S\n\r\t ]|[\u200B\u2060])(?:(?=[#:]|$)|(?<=(?:^[ \t]*-?|:).))/m
 
-function findWrongSpace(document: Document, text: string): readonly YAMLParseError[] {
-  const errors: YAMLParseError[] = []
+function findWrongSpace(document: Document, text: string): DamagedYaml | undefined {
+  let error: DamagedYaml | undefined
   visit(document, {
     Scalar(_, { type, range }) {
       const [from = 0, to = 0] = range ?? []
       const found = type === 'PLAIN' && WRONG_SPACE.exec(text.slice(from, to))
-      if (!found) return undefined
-      const { name, wayOut } = describeCharacter(found[0])
-      const message = `YAML takes ${name} for text; ${wayOut}`
-      errors.push(createError(from + found.index, 'UNEXPECTED_TOKEN', message))
-      return visit.BREAK
+      if (found) error = refuseSpace(from + found.index, found[0])
+      return error && visit.BREAK
     },
   })
-  return errors
+  return error
 }
 
 function findRepeatedKey(document: Document): readonly YAMLParseError[] {
@@ -109,8 +120,9 @@ function findRepeatedKey(document: Document): readonly YAMLParseError[] {
     Map(_, { items }) {
       const seen = new Set<unknown>()
       for (const key of items.map((pair) => pair.key).filter(isScalar)) {
+        const [from = 0, to = 0] = key.range ?? []
         if (seen.has(key.value))
-          errors.push(createError(key.range?.[0] ?? 0, 'DUPLICATE_KEY', 'Map keys must be unique'))
+          errors.push(new YAMLParseError([from, to], 'DUPLICATE_KEY', 'Map keys must be unique'))
         seen.add(key.value)
         if (errors.length > 0) return visit.BREAK
       }
@@ -119,9 +131,6 @@ function findRepeatedKey(document: Document): readonly YAMLParseError[] {
   })
   return errors
 }
-
-const createError = (offset: number, code: ErrorCode, message: string) =>
-  new YAMLParseError([offset, offset + 1], code, message)
 
 /**
  * Converts a parsed YAML document into a plain value without cycles.

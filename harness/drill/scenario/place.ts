@@ -1,7 +1,6 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { scanUserFile } from '../../lib/read-file.ts'
 
 const HARNESS = join(import.meta.dirname, '../..')
 const BUILT_IN = join(HARNESS, '../scenarios')
@@ -59,7 +58,7 @@ export function locateOption(place: string | undefined, option: string): Frame |
   const [, path = '', first] = /^(.+):(\d+)$/.exec(place ?? '') ?? []
   if (first === undefined || !existsSync(path)) return undefined
   const start = new RegExp(`(^|[{,])\\s*(async )?${option}\\s*[:(,]`)
-  const lines = scanUserFile(path).split('\n')
+  const lines = readFileSync(path, 'utf8').split('\n')
   const index = lines.findIndex((text, i) => i + 1 >= Number(first) && start.test(text))
   return { path: resolve(path), line: index === -1 ? Number(first) : index + 1 }
 }

@@ -1,10 +1,10 @@
 import { statSync } from 'node:fs'
 import { basename } from 'node:path'
-import { isMap, isSeq } from 'yaml'
+import { isMap, isSeq, type YAMLError } from 'yaml'
 import { shellQuote } from '../../lib/quoted.ts'
 import { readFile, readUserText, scanUserFile } from '../../lib/read-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { convertYaml, parseYaml } from '../../lib/yaml.ts'
+import { convertYaml, DamagedYaml, parseYaml } from '../../lib/yaml.ts'
 import type { UserProcedure } from '../../verdict/record/plan.ts'
 import { readBash, type ShellCommand, unwrapCommand } from '../bash.ts'
 import type { ProcedureStep } from '../procedure.ts'
@@ -37,16 +37,18 @@ export function detectKind(path: string): 'job' | 'playbook' | undefined {
   return readFile(path, (text) => {
     // kubectl and Ansible accept some texts that our parser rejects, so the contents decide first.
     const documents = parseYaml(text)
+    const errors = documents.flatMap((each) => each.errors)
+    const describe = ({ linePos, message }: YAMLError) => `line ${linePos?.[0].line}: ${message}`
+    const damage = errors.find((each) => each instanceof DamagedYaml)
+    if (damage) throw new WrongInput(describe(damage))
     const kinds = documents.flatMap((each) => (isMap(each.contents) && each.get('kind')) || [])
     const isList = documents.some(({ contents }) => isSeq(contents))
     if (isList && kinds.length === 0) return 'playbook'
     for (const each of documents) if (each.errors.length === 0) convertYaml(each, text)
     if (kinds.some((kind) => kind === 'Job' || kind === 'CronJob')) return 'job'
-    const [error] = documents.flatMap(({ errors }) => errors)
+    const [error] = errors
     if (error !== undefined) {
-      throw new WrongInput(
-        `line ${error.linePos?.[0].line}: ${error.message}. If this file is a template, use the rendered file`,
-      )
+      throw new WrongInput(`${describe(error)}. If this file is a template, use the rendered file`)
     }
     throw new WrongInput(
       kinds.length > 0
