@@ -3,7 +3,7 @@
 #   . ~/runbook/start.sh NAME                 takes the lock, and enters ~/runbook/work/NAME
 #   . ~/runbook/start.sh NAME no-lock         for a procedure that may run beside another one
 #   . ~/runbook/start.sh NAME primary         selects a region: primary or secondary; no-lock may follow
-# shellcheck disable=SC1090,SC2034,SC2154 # settings.sh and the procedures share these variables.
+# shellcheck disable=SC1083,SC1090,SC2034,SC2154 # settings.sh and the procedures share these variables.
 
 set -o allexport -o pipefail
 umask 077
