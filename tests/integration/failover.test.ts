@@ -57,7 +57,12 @@ test('two incidents run in order, and their report opens in a browser', async ()
     'healed',
     'period after',
   ])
-  expect(listChecksBeforeHealing(ofFunction)).toEqual(['postcondition', 'repair', 'side-effects'])
+  expect(listChecksBeforeHealing(ofFunction)).toEqual([
+    'fact', // that what the function has removed is back
+    'postcondition',
+    'repair',
+    'side-effects',
+  ])
   expect(ofType(ofFunction, 'witnessed')[0]?.saw).toContain('permission denied')
   // The probe fails at its first call, during the fault, and during the restart that `undo` causes.
   const series = listProbeSeries(events)
