@@ -59,6 +59,13 @@ async function startSite(product: Product): Promise<OneServer> {
     allowed_domains: '{{identity.entity.name}}',
     allow_localhost: false,
   })
+  await post('sys/mounts/constrained', { type: 'pki' })
+  await post('constrained/root/generate/internal', {
+    common_name: 'constrained ca',
+    key_type: 'ec',
+    ttl: '700h',
+    permitted_dns_domains: 'example.com',
+  })
   await post('identity/group', { name: 'shop', policies: 'shop' })
   return server
 }

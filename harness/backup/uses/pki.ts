@@ -18,6 +18,7 @@ type Role = {
   readonly issuer_ref: string
   readonly key_type: string
   readonly allowed_domains?: readonly string[]
+  readonly not_after?: string
 }
 
 type Issuer = { readonly certificate: string; readonly key_id: string; readonly usage: string }
@@ -31,17 +32,24 @@ export const usePkiRole: Use = async (place, name) => {
   const { obstacle } = await inspectIssuer(place, id)
   if (obstacle?.outcome === 'idle') return refused(`its issuer cannot sign: ${obstacle.text}`)
   if (obstacle) return obstacle
+  // The server refuses a TTL for such a role, and the real CA must sign nothing that lasts.
+  if (role.not_after) return unchecked('its not_after allows no short-lived certificate')
+  let refusal: Tried | undefined
   const keyType = role.key_type === 'any' && { key_type: 'ec' }
   for (const common_name of listNames(role)) {
     const body = { common_name, ...keyType }
     const tried = await requestCertificate(place, `issue/${name}`, body).catch(classifyError)
     if (tried.outcome !== 'refused' && !NAME_CONSTRAINT.test(tried.text)) return tried
+    if (!WRONG_NAME.test(tried.text) && !NAME_CONSTRAINT.test(tried.text)) refusal ??= tried
   }
-  return idle('it allows none of the names that the test can derive')
+  return refusal ?? idle('it allows none of the names that the test can derive')
 }
 
 /** Vault responds with 500 if the role allows a name, but its CA does not. */
 const NAME_CONSTRAINT = /not authorized to sign for this name/
+
+/** The role does not allow a name, requires one, or has a template that is no host name. */
+const WRONG_NAME = /not allowed by this role|common_name field is required|idna: /
 
 const listNames = ({ allowed_domains = [] }: Role): readonly string[] => [
   ...allowed_domains
@@ -57,7 +65,8 @@ let signingRequest: Promise<string> | undefined
 export const usePkiIssuer: Use = async (place, id) => {
   const { obstacle, expiresAt } = await inspectIssuer(place, id)
   if (obstacle) return { ...obstacle, expiresAt }
-  signingRequest ??= createSigningRequest('vault-drill')
+  // With its space, the name is no host name, which a CA with name constraints would refuse.
+  signingRequest ??= createSigningRequest('vault-drill test')
   const body = { csr: await signingRequest, exclude_cn_from_sans: true }
   return { ...(await requestCertificate(place, `issuer/${id}/sign-verbatim`, body)), expiresAt }
 }
