@@ -90,6 +90,17 @@ test.each<[string, Partial<Contents>]>([
   ])
 })
 
+test.each([
+  ['has only read a role', 'used', 'read', 'inconclusive'],
+  ['has only found an idle issuer', 'idle', 'it has no private key', 'inconclusive'],
+  ['has used a role', 'used', 'issued a certificate', 'passed'],
+] as const)('a test that reads no secret, and %s', (_, outcome, text, result) => {
+  const items = [{ id: 'a', name: 'item', outcome, text }]
+  const probe = { outcome: 'used', text: '', listed: 1, items } as const
+  const mounts = [kv(20, { denied: 20 }), { id: 'b', path: 'b/', entries: 1, probe }]
+  expect(judgeRun(recordOf({ mounts, entries: undefined })).result).toBe(result)
+})
+
 test('a sample fails when most of it is destroyed', () => {
   const mounts = [kv(200_000, { destroyed: 900, returned: 100 })]
   expect(judge(recordOf({ mounts, isSample: true })).result).toBe('failed')

@@ -1,10 +1,11 @@
-import { test } from 'vitest'
+import { expect, test } from 'vitest'
 import { BACKUP } from '../../../tests/records/small-run.ts'
 import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
 import type { RunHeader } from '../../verdict/record/run-header.ts'
 import type { Contents, SecretCounts, VaultMount } from '../record/contents.ts'
 import type { Baseline, Expectations } from '../record/expectations.ts'
 import { buildSnapshotInventory, judgeExpectedData } from './expected-data.ts'
+import { findLosses } from './losses.ts'
 
 const NONE = { returned: 0, deleted: 0, destroyed: 0, unreadable: 0, denied: 0 }
 const kv = (
@@ -40,7 +41,7 @@ function restore(
   const policies = { stored: 0, parsed: 0, refused: [] }
   const contents = { clusterId: 'A', access, mounts, isSample: false, policies }
   return {
-    plan: { backup, run: { id: 'today' } as RunHeader },
+    plan: { format: 4 as const, backup, run: { id: 'today' } as RunHeader },
     events: [{ type: 'contents', at: 0, ...contents } as const],
   }
 }
@@ -130,4 +131,26 @@ test.each<[string, Mounts, Outcome]>([
   ['is empty', [], 'empty-snapshot'],
 ])('a snapshot that was not restored, and %s', (_, mounts, outcome) => {
   expectJudgement(judgeExpectedData(OBJECTIVE, { ...restore(mounts), events: [] }), outcome)
+})
+
+test.each([
+  ['has expired', 1000, []],
+  ['is still valid', 1001, ['the mount team/pki/ has lost 1 of its keys and issuers']],
+])('the losses if an idle issuer is deleted that %s', (_, expiresAt, losses) => {
+  const items = [{ id: 'old', name: 'issuer', outcome: 'idle', text: '', expiresAt } as const]
+  const before = baseline([{ ...pki(1), probe: { outcome: 'used', text: '', items } }])
+  const withIssuers = (...keyIds: readonly string[]) => ({
+    ...before,
+    savedAt: 1000,
+    mounts: before.mounts.map((mount) => ({ ...mount, items: { issuers: keyIds.length }, keyIds })),
+  })
+  expect(findLosses(withIssuers('old', 'new'), withIssuers('new'))).toEqual(losses)
+})
+
+test('the items of an older format are no baseline, because their IDs were random', () => {
+  const items = [{ id: 'a', name: 'role', outcome: 'used', text: 'issued' } as const]
+  const { plan, events } = restore([{ ...pki(1), probe: { outcome: 'used', text: '', items } }])
+  const count = (format: 3 | 4) =>
+    buildSnapshotInventory({ plan: { ...plan, format }, events })?.mounts[0]?.working?.length
+  expect([count(3), count(4)]).toEqual([undefined, 1])
 })

@@ -7,9 +7,10 @@ import { count } from '../../lib/count.ts'
 import { listSentences } from '../../lib/sentence.ts'
 import { type Judgement, notTested, type Objection } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
+import { predates } from '../../verdict/record/format.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
-import { type Contents, ONLY_READ, type SecretCounts, type VaultMount } from '../record/contents.ts'
+import { type Contents, type SecretCounts, type VaultMount, wasUsed } from '../record/contents.ts'
 import type { Expectations } from '../record/expectations.ts'
 import type { SnapshotPlan } from '../record/plan.ts'
 import { countExamined, joinFirstTen } from './contents.ts'
@@ -17,7 +18,7 @@ import { countItems, countTotals, findLosses, listDecreases } from './losses.ts'
 import { findRecoveryPoints } from './recovery-points.ts'
 import { listBrokenItems } from './working.ts'
 
-type Recorded = Pick<RunRecord<Pick<SnapshotPlan, 'backup' | 'run'>>, 'plan' | 'events'>
+type Recorded = Pick<RunRecord<Pick<SnapshotPlan, 'backup' | 'run' | 'format'>>, 'plan' | 'events'>
 
 /** The minimum sample size for estimating the share of deleted secrets. */
 const SMALLEST_SAMPLE = 500
@@ -94,8 +95,10 @@ export function buildSnapshotInventory(record: Recorded): Inventory | undefined 
   const contents = findContents(record)
   if (contents === undefined || inventory === undefined) return undefined
   const mounts = new Map(inventory.mounts.map((mount) => [mount.id, mount]))
+  const hasLastingIds = !predates(record.plan, 'stored-entries')
   for (const mount of contents.mounts) {
-    mounts.set(mount.id, { id: mount.id, items: {}, ...mounts.get(mount.id), ...summarize(mount) })
+    const shown = summarize(mount, hasLastingIds)
+    mounts.set(mount.id, { id: mount.id, items: {}, ...mounts.get(mount.id), ...shown })
   }
   const { clusterId, access, entries } = contents
   const hasFailure = contents.mounts.some(({ probe }) => probe?.outcome === 'failed')
@@ -109,15 +112,21 @@ export function buildSnapshotInventory(record: Recorded): Inventory | undefined 
   }
 }
 
-function summarize(mount: VaultMount): Partial<InventoryMount> {
+/** @param hasLastingIds whether an item has the same ID in each test */
+function summarize(mount: VaultMount, hasLastingIds: boolean): Partial<InventoryMount> {
   const { namespace = '', path, secrets, probe, expiries } = mount
-  const working = (probe?.items ?? [])
-    .filter(({ outcome, text }) => outcome === 'used' && text !== ONLY_READ)
+  const items = hasLastingIds ? (probe?.items ?? []) : []
+  const working = items
+    .filter(wasUsed)
     .map(({ id, versions, expiresAt }) => ({ id, versions, expiresAt }))
+  const unusedIssuers = items
+    .filter((item) => item.expiresAt !== undefined && !wasUsed(item))
+    .map(({ id, expiresAt }) => ({ id, expiresAt }))
   return {
     path: path && namespace + path,
     ...(secrets && { secrets: secrets.stored, values: estimateValues(secrets) }),
     ...(working.length > 0 && { working }),
+    ...(unusedIssuers.length > 0 && { unusedIssuers }),
     ...(expiries && { expiries }),
   }
 }

@@ -8,7 +8,12 @@ import { ofType } from '../../verdict/record/find-events.ts'
 import { predates } from '../../verdict/record/format.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
-import type { Contents, SealedNamespace, VaultMount } from '../record/contents.ts'
+import {
+  type Contents,
+  type SealedNamespace,
+  type VaultMount,
+  wasUsed,
+} from '../record/contents.ts'
 import type { SnapshotPlan } from '../record/plan.ts'
 import {
   CHECK,
@@ -27,7 +32,7 @@ type Recorded = Pick<RunRecord<Pick<SnapshotPlan, 'backup' | 'format'>>, 'plan' 
 export function requireData({ plan, events }: Recorded): readonly ObjectiveResult[] {
   const [contents] = ofType(events, 'contents')
   const { seal, isUnsealingOnly } = plan.backup
-  if (!contents || hasReadData(contents) || isUnsealingOnly) return []
+  if (!contents || hasReadData(contents, plan) || isUnsealingOnly) return []
   if (predates(plan, 'stored-entries')) return []
   const hasToken = contents.access !== 'none'
   const keys = seal?.type === 'shamir' ? 'unseal' : 'recovery'
@@ -41,11 +46,14 @@ export function requireData({ plan, events }: Recorded): readonly ObjectiveResul
   return [{ ...about, ...notTested({ because, explanation }, 'no') }]
 }
 
-const hasReadData = ({ entries, mounts }: Contents): boolean =>
-  entries !== undefined || countExamined(sumSecrets(mounts)) > 0 || mounts.some(hasUsedItem)
-
-const hasUsedItem = ({ probe }: VaultMount): boolean =>
-  probe?.outcome === 'used' && probe.listed !== 0
+function hasReadData({ entries, mounts }: Contents, plan: Recorded['plan']): boolean {
+  // An older record does not tell for each item whether it was used.
+  const hasUsedItem = ({ probe }: VaultMount) =>
+    predates(plan, 'stored-entries')
+      ? probe?.outcome === 'used' && probe.listed !== 0
+      : probe?.items?.some(wasUsed)
+  return entries !== undefined || countExamined(sumSecrets(mounts)) > 0 || mounts.some(hasUsedItem)
+}
 
 /** Lists what was not read, checked or compared, and why. A gap that both servers have is listed once. */
 export function listContentCaveats({ plan, events }: Recorded): readonly Caveat[] {
@@ -54,7 +62,7 @@ export function listContentCaveats({ plan, events }: Recorded): readonly Caveat[
   const ofCluster = (restored.sealedNamespaces ?? []).map(toNamespaceCaveat)
   const isOld = predates(plan, 'stored-entries')
   if (isOld) ofCluster.push({ code: 'older-format', check: 'stored-entries' })
-  if (!hasReadData(restored)) {
+  if (!hasReadData(restored, plan)) {
     const isStated = isOld || plan.backup.isUnsealingOnly
     return isStated ? [{ code: 'unsealing-only' }, ...ofCluster] : ofCluster
   }

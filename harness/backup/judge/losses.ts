@@ -59,8 +59,10 @@ export function findLosses(before: Inventory, after: Inventory): readonly string
 
 /** A tidy may delete an issuer that has expired. */
 function withoutExpiredIssuers(mount: InventoryMount, savedAt: number): InventoryMount {
-  const { working = [], keyIds, items } = mount
-  const expired = working.flatMap(({ id, expiresAt = Infinity }) => (expiresAt > savedAt ? [] : id))
+  const { working = [], unusedIssuers = [], keyIds, items } = mount
+  const expired = [...working, ...unusedIssuers].flatMap(({ id, expiresAt = Infinity }) =>
+    expiresAt > savedAt ? [] : id,
+  )
   if (expired.length === 0) return mount
   return {
     ...mount,

@@ -33,3 +33,17 @@ test.each<[string, Partial<Item>, Partial<Item>, string?]>([
     change ? [expect.stringContaining(`the key in t/ ${change}`)] : [],
   )
 })
+
+test.each<[string, string, Partial<Item>, readonly Item[] | undefined, string?]>([
+  ['a role is gone', 'pki', {}, [], 'the mount t/ has lost 1 of its working roles'],
+  ['a TOTP key is gone', 'totp', {}, [], 'the mount t/ has lost 1 of its working keys'],
+  ['the token may not list the roles', 'pki', {}, undefined],
+  ['an issuer is gone, which is a loss of a key', 'pki', { expiresAt: SAVED_AT + 1 }, []],
+  ['a transit key is gone, which is a loss of a key', 'transit', {}, []],
+])('the broken items if %s', (_, type, before, items, loss) => {
+  const working = [{ id: 'a', ...before }]
+  const inventory = { policies: 0, mounts: [{ id: 'm', items: {}, working }] }
+  const probe = { outcome: items ? 'used' : 'unchecked', text: '', items } as const
+  const mount = { id: 'm', path: 't/', type, entries: 1, probe }
+  expect(listBrokenItems(inventory, [mount], SAVED_AT)).toEqual(loss ? [loss] : [])
+})

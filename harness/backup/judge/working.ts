@@ -1,4 +1,4 @@
-/** Whatever worked in an earlier test must still work. `losses.ts` finds what is gone. */
+/** Whatever worked in an earlier test must still work. `losses.ts` finds the transit keys and issuers that are gone. */
 
 import type { Inventory, KeyVersions } from '../../cluster/snapshot/inventory.ts'
 import type { Item, VaultMount } from '../record/contents.ts'
@@ -20,11 +20,16 @@ export function listBrokenItems(
     const working = earlier.get(mount.id) ?? []
     if (working[0] && outcome === 'refused') return [`${path} no longer works (${text})`]
     const now = new Map(items?.map((item) => [item.id, item]))
-    return working.flatMap(({ id, versions, expiresAt = Infinity }) => {
+    const broken = working.flatMap(({ id, versions, expiresAt = Infinity }) => {
       const item = now.get(id)
       const change = item && expiresAt > savedAt && describeChange(item, versions)
       return change ? `the ${item.name} in ${path} ${change}` : []
     })
+    if (items === undefined || mount.type === 'transit') return broken
+    // Only an issuer has `expiresAt`.
+    const gone = working.filter(({ id, expiresAt }) => expiresAt === undefined && !now.has(id))
+    const loss = `the mount ${path} has lost ${gone.length} of its working ${mount.type === 'pki' ? 'roles' : 'keys'}`
+    return gone[0] ? [...broken, loss] : broken
   })
 }
 

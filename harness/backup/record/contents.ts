@@ -49,6 +49,10 @@ export type Item = z.infer<typeof Item>
 /** The `text` of an item that was read, and not used. Its ID is valid only within its test. */
 export const ONLY_READ = 'read'
 
+/** Whether a key, role or issuer has done its work, and was not only read. */
+export const wasUsed = ({ outcome, text }: Item): boolean =>
+  outcome === 'used' && text !== ONLY_READ
+
 const MountProbe = Outcome.extend({
   /** Items that were only read, such as users, are listed only after an error, or for an upgrade. */
   items: list(Item).optional(),

@@ -67,6 +67,7 @@ export const INVENTORY_RULES: Rules<Inventory> = {
     ...names('id', 'path', 'keyIds'),
     items: {},
     working: { id: 'name', versions: VERSION_RULES },
+    unusedIssuers: names('id'),
     expiries: names('kind'),
   },
   others: {},

@@ -110,6 +110,8 @@ const InventoryMount = z.strictObject({
   /** The secrets that are neither deleted nor destroyed. Unset if too few were read. */
   values: z.int().optional(),
   working: list(Working).optional(),
+  /** The issuers that did not sign in the test. A tidy may delete them when they have expired. */
+  unusedIssuers: list(Working.omit({ versions: true })).optional(),
   expiries: Expiries.optional(),
 })
 export type InventoryMount = z.infer<typeof InventoryMount>
