@@ -13,14 +13,16 @@ const MB = 1e6
 
 /**
  * Estimates the peak memory of a snapshot test in bytes, and the part on tmpfs. The factors
- * are an upper bound of the measurements in memory.test.ts.
+ * are an upper bound of the measurements in memory.test.ts, which had no audit device.
  */
 export function estimateMemory({ bytes, entries }: StateSize) {
+  // A file audit device writes two lines for each entry that is read. The snapshot hides if it has one.
+  const auditLog = 2500 * entries
   // The unpacked upload and the database exist at the same time. BoltDB half fills its pages.
-  const tmpfs = 50 * MB + 2.2 * bytes + 800 * entries
+  const tmpfs = 50 * MB + 2.2 * bytes + 800 * entries + auditLog
   const server = 150 * MB + 3.5 * bytes
   const harness = 250 * MB
-  return { tmpfs, peak: tmpfs + server + harness }
+  return { auditLog, tmpfs, peak: tmpfs + server + harness }
 }
 
 /** Returns a note on the memory that the test needs. @throws with a hint, if there is too little */
