@@ -48,14 +48,18 @@ export async function askForKeys(
 ): Promise<Keys> {
   let shares = readSecrets(sharesFd, extractKeys)
   let [token] = readSecrets(tokenFd, extractRootTokens)
+  const askShares = (kind: string) => {
+    const numbers = Array.from({ length: threshold }, (_, i) => i + 1)
+    const questions = numbers.map((n) => `${kind} key ${n} of ${threshold}: `)
+    return askSecrets(questions, signal)
+  }
   if (process.stdin.isTTY && shares.length === 0) {
     if (type === 'shamir') {
-      const numbers = Array.from({ length: threshold }, (_, i) => i + 1)
-      const questions = numbers.map((n) => `Unseal key ${n} of ${threshold}: `)
-      shares = await askSecrets(questions, signal)
+      shares = await askShares('Unseal')
     } else if (token === undefined) {
-      const question = 'A token that is older than the snapshot (Enter: none): '
+      const question = 'A token that is older than the snapshot (Enter: use recovery keys): '
       token = (await askSecrets([question], signal))[0]
+      if (token === undefined) shares = await askShares('Recovery')
     }
   }
   if (shares.length < threshold && (type === 'shamir' || shares.length > 0)) {

@@ -44,7 +44,7 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   ],
   'snapshot test': [
     ['snapshot test', 'backups.location of the project'],
-    ['snapshot test s3://my-backups/', 'KMS auto-unseal, with your AWS credentials'],
+    ['snapshot test s3://my-backups/', 'KMS auto-unseal: asks for a token or recovery keys'],
     ['snapshot test vault.snap --shares-fd 0 < keys.json'],
     ['snapshot test --upgrade-to 2.0.1', 'can the next version use the data?'],
   ],
