@@ -29,7 +29,7 @@ function replace(path: string, content: string | Buffer): void {
   else {
     const file = found === undefined ? path : realpathSync(path) // a link stays a link
     try {
-      writeFileSync(`${file}.part`, content)
+      writeFileSync(`${file}.part`, content, { mode: found?.mode }) // a private file stays private
       renameSync(`${file}.part`, file)
     } catch (error) {
       if (statSync(`${file}.part`, { throwIfNoEntry: false })?.isFile()) rmSync(`${file}.part`)
