@@ -87,3 +87,15 @@ test('a `for` in weeks counts', () => {
   const { withinMs } = read(RULES.replace('1m30s', '1w')).alerts
   expect(withinMs).toEqual({ VaultDown: minutes(7 * 24 * 60 + 2) })
 })
+
+test('an alert can take its expression from a merge key', () => {
+  const { alerts, replacements } = read(`groups:
+- name: vault
+  rules:
+  - &sealed { alert: Sealed, expr: vault_core_unsealed == 0, for: 1m }
+  - { <<: *sealed, alert: SealedLong, for: 10m }
+`)
+  expect(alerts.withinMs).toEqual({ Sealed: minutes(3), SealedLong: minutes(12) })
+  expect(parse(alerts.rules).groups[0].rules[1].expr).toBe('vault_core_unsealed == 0')
+  expect(replacements).toEqual([])
+})

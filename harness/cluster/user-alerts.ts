@@ -115,7 +115,7 @@ function expandExpression({ expr }: Rule, recorded: RecordingRules): string {
 }
 
 function parseGroups(text: string): readonly Group[] {
-  return parseYaml(text).flatMap((document) => {
+  return parseYaml(text, { merge: true }).flatMap((document) => {
     const [error] = document.errors
     if (error !== undefined) {
       const [{ line } = { line: 1 }] = error.linePos ?? []
