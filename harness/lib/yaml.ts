@@ -28,11 +28,12 @@ const TOO_DEEP = `the YAML is nested more than ${nesting} levels deep`
 /**
  * Parses each document of a text. A syntax error is in the `errors` of its document, with `linePos`.
  * A text without a document gives an empty one.
+ * @param options `anySpace` accepts a space that is not ASCII wherever YAML does
  * @throws {WrongInput} past a limit of size, nesting or aliases
  */
 export function parseYaml(
   text: string,
-  options: ParseOptions & DocumentOptions & SchemaOptions = {},
+  options: ParseOptions & DocumentOptions & SchemaOptions & { anySpace?: boolean } = {},
 ): readonly [Document.Parsed, ...Document.Parsed[]] {
   if (Buffer.byteLength(text) > yamlBytes)
     throw new WrongInput(
@@ -45,7 +46,8 @@ export function parseYaml(
   for (const document of documents) {
     const [first] = [...document.errors, ...(uniqueKeys ? findRepeatedKey(document) : [])]
     // A wrong space comes first, because it causes the other errors.
-    const error = findWrongSpace(document, text) ?? (first && nameCause(first, text, lineCounter))
+    const wrongSpace = options.anySpace ? undefined : findWrongSpace(document, text)
+    const error = wrongSpace ?? (first && nameCause(first, text, lineCounter))
     if (error) error.linePos = [lineCounter.linePos(error.pos[0])]
     document.errors = error ? [error] : []
   }
@@ -64,8 +66,13 @@ function nameCause(error: YAMLError, text: string, lines: LineCounter): YAMLErro
   const [at] = error.pos
   const [line = ''] = text.slice(lines.lineStarts[lines.linePos(at).line - 1]).split('\n', 1)
   const [, space] = /^ *([^\S ])/.exec(line) ?? []
-  if (space === '\t')
-    return new DamagedYaml(at, 'this line is indented with a tab, and YAML needs spaces')
+  if (space === '\t') {
+    const message = 'this line is indented with a tab, and YAML needs spaces'
+    // Inside `[ ]` and `{ }` the error has another code, and libyaml accepts the tab.
+    return error.code === 'TAB_AS_INDENT'
+      ? new DamagedYaml(at, message)
+      : new YAMLParseError(error.pos, error.code, message)
+  }
   if (space !== undefined) return refuseSpace(at, space)
   if (!line.startsWith('```')) return error
   return new DamagedYaml(
@@ -98,16 +105,23 @@ function* readTokens(text: string, lines: LineCounter): Generator<CST.Token> {
   yield* parser.end()
 }
 
-/** A space that is not ASCII, where YAML needs a plain one. It would become a part of a key or a value. */
-const WRONG_SPACE = /(?:[^\S\n\r\t ]|[\u200B\u2060])(?:(?=[#:]|$)|(?<=(?:^[ \t]*-?|:).))/m
+/** A space that is not ASCII. Where YAML needs a plain one, it becomes a part of a key or a value. */
+const SPACE = /(?:[^\S\n\r\t ]|[\u200B\u2060])/.source
+const IN_KEY = new RegExp(`${SPACE}(?:(?=[#:]|$)|(?<=(?:^[ \\t]*-?|:).))`, 'm')
+/** A value may be prose. The space is wrong only if it hides an indentation, a list, a number or a boolean. */
+const IN_VALUE = new RegExp(`${SPACE}(?:(?<=^-?.)|(?<=^(?:true|false|[\\d.]+).)\\s*(?:#|$))`)
+/** A value that does not follow its key on the same line can also hide a map. */
+const IN_BLOCK = new RegExp(`${IN_VALUE.source}|${SPACE}(?<=^[\\w.-]+:.)`)
 
 function findWrongSpace(document: Document, text: string): DamagedYaml | undefined {
   let error: DamagedYaml | undefined
   visit(document, {
-    Scalar(_, { type, range }) {
-      const [from = 0, to = 0] = range ?? []
-      const found = type === 'PLAIN' && WRONG_SPACE.exec(text.slice(from, to))
-      if (found) error = refuseSpace(from + found.index, found[0])
+    Scalar(role, node) {
+      const [from = 0, to = 0] = node.range ?? []
+      const inValue = text.endsWith(': ', from) ? IN_VALUE : IN_BLOCK
+      const pattern = role === 'key' || node === document.contents ? IN_KEY : inValue
+      const found = node.type === 'PLAIN' && pattern.exec(text.slice(from, to))
+      if (found) error = refuseSpace(from + found.index, found[0].charAt(0))
       return error && visit.BREAK
     },
   })

@@ -118,6 +118,11 @@ const BLOCK = '```sh\nCOMMAND-1\n```'
 
 test.each([
   ['front matter', `---\n# Ours\nexample: |\n${indent(BLOCK, '  ')}\n---\n`, []],
+  [
+    'front matter with non-breaking spaces',
+    `---\ntitle\u00A0: Restore\u00A0\na: |\n${indent(BLOCK, '  ')}\n---\n`,
+    [],
+  ],
   ['front matter that ends with dots', `---\na: |\n${indent(BLOCK, '  ')}\n...\n`, []],
   ['text between two rules', `---\nRun this:\n${BLOCK}\n---\n`, ['COMMAND-1']],
   ['an element without display', `<p style="display: none">\n\n${BLOCK}`, []],

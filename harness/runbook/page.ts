@@ -150,7 +150,7 @@ const blank = (text: string): string => text.replaceAll(/[^\n]/g, '')
 /** As for MkDocs and GitHub, text between two `---` lines is front matter if it is a YAML map. */
 const blankFrontMatter = (markdown: string): string =>
   markdown.replace(/^---[ \t]*\n(.*?\n)(?:---|\.\.\.)[ \t]*(?=\n|$)/s, (all, yaml: string) => {
-    const [{ errors, contents }] = parseYaml(yaml, { uniqueKeys: false })
+    const [{ errors, contents }] = parseYaml(yaml, { uniqueKeys: false, anySpace: true })
     return errors.length === 0 && isMap(contents) ? blank(all) : all
   })
 
