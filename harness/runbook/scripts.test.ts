@@ -19,6 +19,11 @@ test.for<[command: string, files: Record<string, string>, place?: string]>([
   ['vault policy write a a.hcl', { 'a.hcl': 'path "a" {}\r\n' }],
   ['./a.sh', { 'a.sh': "# a\r\ncat <<END\nGET /\r\nEND\necho 'a\r\n'\n" }],
   ['# once ./a.sh\ndate', { 'a.sh': CRLF }],
+  ["date # it's like a.sh", { 'a.sh': CRLF }],
+  ['./b.sh', { 'b.sh': 'date # replaces a.sh\n', 'a.sh': CRLF }],
+  ['echo "step # 1"; ./a.sh # now', { 'a.sh': CRLF }, 'a.sh:1'],
+  ['sh a.sh', { 'a.sh': 'tail -n +3 "$0" | tar xz\nexit 0\n\x1F\b\0a\r\n(\r' }],
+  ['sh a.sh', { 'a.sh': 'date\nexit 0\r\n\x1F\b\0' }, 'a.sh:2'],
   ['dos2unix a.sh && ./a.sh', { 'a.sh': CRLF }],
   ["tr -d '\\r' < a.sh | bash", { 'a.sh': CRLF }],
 ])('%j with the files %j is refused at %s', ([command, files, place]) => {

@@ -6,7 +6,6 @@ import { createLineFinder } from '../lib/line-finder.ts'
 import { AS_WRITTEN, scanUserFile } from '../lib/read-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { listNodes, parse, readBash, unwrapCommand } from './bash.ts'
-import { removeCommentLines } from './files.decide.ts'
 import { listNamedFiles, type NamedFile } from './files.ts'
 import { shortenPath } from './procedure.ts'
 
@@ -16,13 +15,17 @@ export const isShellScript = (text: string): boolean => /^#!.*\b(ba|da)?sh\b/.te
 const isShellFile = ({ path, text }: NamedFile): boolean =>
   text.startsWith('#!') ? isShellScript(text) : /\.(ba)?sh$/.test(path)
 
+/** Removes each comment, also after a command. A `#` in quotes begins none. */
+const removeComments = (code: string): string =>
+  code.replaceAll(/(\\.|'[^'\n]*'|"(?:\\.|[^"\\\n])*")|(?<!\S)#.*/g, '$1')
+
 /**
  * Lists the files that Bash or the kernel reads for these commands, directly or through a script.
  * @param startFolder where the shell that runs the commands starts
  */
 export function listScripts(commands: readonly string[], startFolder: string) {
-  const named = listNamedFiles(commands.map(removeCommentLines), startFolder, (file) =>
-    isShellFile(file) ? removeCommentLines(file.text) : undefined,
+  const named = listNamedFiles(commands.map(removeComments), startFolder, (file) =>
+    isShellFile(file) ? removeComments(file.text) : undefined,
   )
   const calls = [...commands, ...named.filter(isShellFile).map(({ text }) => text)].flatMap(
     (text) => readBash(text).commands.flatMap(unwrapCommand),
@@ -79,7 +82,10 @@ export function findDamage(path: string, isForBash = true): string | undefined {
 }
 
 /** Returns the offset of the first word that ends with CR. In quotes or a comment, CR does no harm. */
-function findCarriageReturn(text: string): number | undefined {
+function findCarriageReturn(file: string): number | undefined {
+  // A self-extracting script ends before its binary data.
+  const binary = file.indexOf('\0')
+  const text = binary === -1 ? file : file.slice(0, file.lastIndexOf('\n', binary) + 1)
   if (!text.includes('\r')) return undefined
   // With CR alone as the line end, the first comment would hide the whole script.
   if (!text.includes('\n')) return 0
