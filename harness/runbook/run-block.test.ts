@@ -1,5 +1,10 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { adviseMayFail, findFailureAdvice } from './run-block.ts'
+import { newFolder } from '../../tests/support/new-folder.ts'
+import type { Procedure, ProcedureStep } from './procedure.ts'
+import { adviseMayFail, findFailureAdvice, runBlock } from './run-block.ts'
+import type { Terminal } from './terminal.ts'
 
 const DENIED = 'Code: 403. Errors:\n\n* permission denied'
 const IN_POD = `${DENIED}\ncommand terminated with exit code 2`
@@ -29,4 +34,19 @@ test.each([
   ['exit 1', 1, false],
 ])('whether may-fail is advised for `%s` with status %i is %s', (command, status, isAdvised) => {
   expect(adviseMayFail({ command, status, isCompound: false }) !== '').toBe(isAdvised)
+})
+
+test('a typographic dash does not hide the advice for a failure', async () => {
+  const command = 'vault kv put secret/log text="done – ok"'
+  const path = join(newFolder(), 'log.md')
+  writeFileSync(path, `\`\`\`sh\n${command}\n\`\`\`\n`)
+  const step = { number: 1, line: 1, blocks: [command] } as unknown as ProcedureStep
+  const procedure = { path, steps: [step], before: [], isFreeForm: true } as unknown as Procedure
+  const failure = { command, status: 2, isCompound: false }
+  const terminal = { run: async () => ({ failure, exitCode: 2, output: DENIED }) }
+  const { advice } = await runBlock(terminal as unknown as Terminal, procedure, step)
+  expect(advice).toEqual([
+    expect.stringContaining('a typographic dash'),
+    expect.stringContaining('logged-in: true'),
+  ])
 })

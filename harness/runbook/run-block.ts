@@ -77,10 +77,11 @@ export async function runBlock(
         .replaceAll(/\s*\n\s*/g, ' ')
         .slice(0, 200)
       const ofFailure =
-        findLookalikes(failure.command)[0]?.says ??
         findFailureAdvice(failure.command, ran.output, mayHaveToken(procedure, step)) ??
         adviseMayFail({ ...failure, command: masked })
-      const advice = [failure.isRetried ? RETRY_ADVICE : '', ofFailure].filter(Boolean)
+      // Such a character may be harmless, so it does not replace the other advice.
+      const lookalike = findLookalikes(failure.command)[0]?.says ?? ''
+      const advice = [failure.isRetried ? RETRY_ADVICE : '', lookalike, ofFailure].filter(Boolean)
       const why = `\`${command}\` ${ending}`
       const { script, status } = failure
       return { ...result(ran, why, `a command ${ending}`), advice, line, script, status }
