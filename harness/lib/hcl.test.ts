@@ -111,3 +111,7 @@ test.each([
 test('a list of 200,000 blocks is read', () => {
   expect(readHcl(`a = [${'{},\n'.repeat(200_000)}] b = 1`).settings.at(-1)?.line).toBe(200_001)
 })
+
+test.each(['"a": 1\n"b": 2', `"a": "${OPEN}x"`])('damaged JSON with %j is refused', (text) => {
+  expect(() => readHcl(inJson(text))).toThrow(/^line [23]: .*(comma|not closed)/)
+})
