@@ -88,7 +88,8 @@ function audit(out: string, explained: readonly string[]) {
 }
 
 const STORY = fc.constantFrom('passed', 'passed', 'passed', 'failed', 'failed', 'other key')
-const LOSS = fc.record({ index: fc.nat(20), what: fc.constantFrom('artifact', 'expiry', 'run') })
+const LOSSES = ['artifact', 'expiry', 'run'] as const
+const LOSS = fc.record({ index: fc.nat(20), what: fc.constantFrom(...LOSSES) })
 type Loss = typeof LOSS extends fc.Arbitrary<infer Value> ? Value : never
 
 function remove(runs: readonly CiRun[], { index, what }: Loss): readonly CiRun[] {
@@ -148,6 +149,21 @@ test.for(['github', 'gitlab'])('on %s, no loss turns a red report green', async 
     const after = await collect(service, since, report.at, remove(runs, loss))
     expect(audit(after, explained).isMet).toBe(false)
   })
-  await fc.assert(check, { seed: 163, numRuns: Number(process.env.FUZZ_RUNS ?? 60) })
+  // Chance rarely removes the only failure: that of a night, of a run by hand, or in the bundle.
+  const targets =
+    service === 'github'
+      ? [
+          [3, 2],
+          [6, 4],
+          [0, 1],
+        ]
+      : [[3, 3]]
+  const examples = targets.flatMap(([failed, index = 0]) =>
+    LOSSES.map((what): [typeof QUARTER extends fc.Arbitrary<infer Value> ? Value : never] => {
+      const stories = Array.from({ length: 7 }, (_, i) => (i === failed ? 'failed' : 'passed'))
+      return [{ stories, isExplained: Array(9).fill(false), earlier: [], loss: { index, what } }]
+    }),
+  )
+  await fc.assert(check, { examples, seed: 163, numRuns: Number(process.env.FUZZ_RUNS ?? 60) })
   expect(Math.min(seen.red, seen.green)).toBeGreaterThan(3)
 })
