@@ -87,10 +87,19 @@ function audit(out: string, explained: readonly string[]) {
   return buildAudit(drills, POLICY, PERIOD, { collections, entries })
 }
 
-const STORY = fc.constantFrom('passed', 'passed', 'passed', 'failed', 'failed', 'other key')
+const STORY = fc.constantFrom<string>('passed', 'passed', 'passed', 'failed', 'failed', 'other key')
 const LOSSES = ['artifact', 'expiry', 'run'] as const
-const LOSS = fc.record({ index: fc.nat(20), what: fc.constantFrom(...LOSSES) })
-type Loss = typeof LOSS extends fc.Arbitrary<infer Value> ? Value : never
+type Loss = { index: number; what: (typeof LOSSES)[number] }
+const LOSS = fc.record<Loss>({ index: fc.nat(20), what: fc.constantFrom(...LOSSES) })
+
+type Quarter = { stories: string[]; isExplained: boolean[]; earlier: Loss[]; loss: Loss }
+
+/** Returns quarters with one unexplained failure, which each lose the run at `index` in one way. */
+const loseOnlyFailure = (failed: number, index: number): [Quarter][] =>
+  LOSSES.map((what) => {
+    const stories = Array<string>(7).fill('passed').with(failed, 'failed')
+    return [{ stories, isExplained: Array(9).fill(false), earlier: [], loss: { index, what } }]
+  })
 
 function remove(runs: readonly CiRun[], { index, what }: Loss): readonly CiRun[] {
   return runs.flatMap((run, i) => {
@@ -104,7 +113,7 @@ function remove(runs: readonly CiRun[], { index, what }: Loss): readonly CiRun[]
 test.for(['github', 'gitlab'])('on %s, no loss turns a red report green', async (service) => {
   vi.useFakeTimers({ toFake: ['Date'] })
   const seen = { red: 0, green: 0 }
-  const QUARTER = fc.record({
+  const QUARTER = fc.record<Quarter>({
     stories: fc.array(STORY, { minLength: 7, maxLength: 7 }),
     /** The runs whose failures and gaps the team has explained. */
     isExplained: fc.array(fc.constantFrom(true, true, true, false), { minLength: 9, maxLength: 9 }),
@@ -150,20 +159,11 @@ test.for(['github', 'gitlab'])('on %s, no loss turns a red report green', async 
     expect(audit(after, explained).isMet).toBe(false)
   })
   // Chance rarely removes the only failure: that of a night, of a run by hand, or in the bundle.
-  const targets =
+  const examples =
     service === 'github'
-      ? [
-          [3, 2],
-          [6, 4],
-          [0, 1],
-        ]
-      : [[3, 3]]
-  const examples = targets.flatMap(([failed, index = 0]) =>
-    LOSSES.map((what): [typeof QUARTER extends fc.Arbitrary<infer Value> ? Value : never] => {
-      const stories = Array.from({ length: 7 }, (_, i) => (i === failed ? 'failed' : 'passed'))
-      return [{ stories, isExplained: Array(9).fill(false), earlier: [], loss: { index, what } }]
-    }),
-  )
-  await fc.assert(check, { examples, seed: 163, numRuns: Number(process.env.FUZZ_RUNS ?? 60) })
+      ? [...loseOnlyFailure(3, 2), ...loseOnlyFailure(6, 4), ...loseOnlyFailure(0, 1)]
+      : loseOnlyFailure(3, 3)
+  const numRuns = examples.length + Number(process.env.FUZZ_RUNS ?? 60)
+  await fc.assert(check, { examples, seed: 163, numRuns })
   expect(Math.min(seen.red, seen.green)).toBeGreaterThan(3)
 })
