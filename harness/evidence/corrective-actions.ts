@@ -7,7 +7,7 @@ import type { ScenarioRun } from '../report/run-kind.ts'
 import { formatLimit } from '../verdict/judge/describe-objective.ts'
 import { listEarlierIdentities } from '../verdict/record/migrate.ts'
 import { isPass } from '../verdict/record/run-file.ts'
-import { isDone } from './action-fields.ts'
+import { isDone, readDueDay } from './action-fields.ts'
 import { type Entry, findEntry } from './entries.ts'
 import { getPart } from './proofs.ts'
 import { listMisses } from './revision.ts'
@@ -21,6 +21,8 @@ export type CorrectiveAction = {
   readonly due: string
   /** Identifies the failure, even if the row is reworded. Empty in a row that was added by hand. */
   readonly id: string
+  /** The row of a stored review has a placeholder, or a due date that `sign` refuses. */
+  readonly isUnclear?: true
 }
 
 /** A corrective action, and what became of it. */
@@ -168,7 +170,11 @@ export function listUnexplained<Drill extends SignedReview>(finding: Finding<Dri
   )
 }
 
-/** Gives the findings of a run its entry. A row that was added by hand belongs to its review alone. */
+/** Whether a finding has no due date because its row cannot be understood. */
+export const isUnclearRow = ({ isUnclear, due }: CorrectiveAction): boolean =>
+  isUnclear === true && readDueDay(due) === undefined
+
+/** Gives the findings of a run its entry. A clear row that was added by hand belongs to its review alone. */
 function applyEntry<Drill>(
   entry: Entry | undefined,
   findings: readonly Finding<Drill>[],
@@ -176,7 +182,8 @@ function applyEntry<Drill>(
 ): void {
   if (entry === undefined) return
   for (const finding of findings) {
-    if (finding.closedBy || finding.id === '' || !finding.drills.includes(drill)) continue
+    if (finding.id === '' && !isUnclearRow(finding)) continue
+    if (finding.closedBy || !finding.drills.includes(drill)) continue
     finding.entries = [...new Set([...finding.entries, entry])]
     if (isDone(entry.due) && !finding.failed.some(isFailure))
       Object.assign(finding, { closedBy: drill, closedWith: 'entry' })

@@ -63,7 +63,7 @@ export function parseReview(text: string) {
       problems.set(from + 1, undefined)
     } else if (type === 'tr_open' && columns > 0) {
       const { row, why } = readRow(lines[from] ?? '', listCells(tokens, i), columns)
-      if (row) rows.push(row)
+      if (row) rows.push(why ? { ...row, isUnclear: true } : row)
       problems.set(from, why ? { why, isRowKept: row !== undefined } : undefined)
     }
   }

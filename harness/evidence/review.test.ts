@@ -76,18 +76,30 @@ test.for(UNCLEAR)('sign refuses %s, and changes no byte', async ([, review, says
 })
 
 /** Returns the row about findings, for a review that an earlier version has signed. */
-async function auditStored(review: string) {
+async function auditStored(review: string, hasEntry = false) {
   const folder = write(review)
   signList(folder, 'operator', key)
   const drill = await verifyRun(folder, KINDS, { signers })
   expect(drill.run.problems).toEqual([])
   const policy = { standards: [], proofs: [], demands: [], forStandards: [], untested: [] }
-  const [row] = buildAudit([drill], policy, { since: '2026-01-01', until: '2026-01-31' }).rows
+  const texts = { place: '', cause: 'An old list', action: '', owner: 'Ada', due: 'done' }
+  const entries = hasEntry ? [{ ...texts, runs: [drill.run.file.id], differences: [] }] : []
+  const period = { since: '2026-01-01', until: '2026-01-31' }
+  const [row] = buildAudit([drill], policy, period, { entries }).rows
   return row?.status
 }
 
 test.for(UNCLEAR)('a stored review with %s opens, and has an open finding', async ([, review]) => {
   expect(await auditStored(review)).toBe('not met')
+})
+
+test.for([
+  ['Repair it | Ada | 2027/06/30', 'met'],
+  ['TBD | Ada | done', 'met'],
+  ['Repair it | Ada | ', 'not met'],
+  ['Repair it | Ada | 1 Nov 2025', 'not met'],
+] as const)('an entry closes a stored row only if it is unclear: %s', async ([cells, status]) => {
+  expect(await auditStored(withRow(cells), true)).toBe(status)
 })
 
 test.for(['1 Nov 2026', 'March 1, 2026'])('the stored due date %s keeps counting', async (due) => {
