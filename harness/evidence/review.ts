@@ -113,7 +113,10 @@ export function readReview(run: Run): Review {
 }
 
 /** Returns the text of a review. A signed one must open, so a wrong encoding only damages letters. */
-export function readReviewText({ folder }: Run): { text: string; wrongEncoding?: string } {
+export function readReviewText({ folder }: Pick<Run, 'folder'>): {
+  text: string
+  wrongEncoding?: string
+} {
   const path = join(folder, REVIEW)
   if (!existsSync(path)) return { text: '' }
   const bytes = readBytes(path, MAX_BYTES)

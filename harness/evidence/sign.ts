@@ -131,7 +131,9 @@ export const renderPages = (run: Run) =>
   renderReports(run, { review: listReviewSections(run, readReview(run)) })
 
 /** Lists files with secrets: those that the run reported, and any that match a token pattern. */
-export async function findLeaks(run: Run): Promise<readonly string[]> {
+export async function findLeaks(
+  run: Pick<Run, 'folder'> & { readonly file: Pick<Run['file'], 'leaks'> },
+): Promise<readonly string[]> {
   // The search of the files does not decode UTF-16.
   const inReview = hasCredential(readReviewText(run).text) ? [REVIEW] : []
   const files = [...(run.file.leaks ?? []), ...(await findTokens(run.folder)), ...inReview]

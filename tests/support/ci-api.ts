@@ -51,6 +51,8 @@ export type CiApi = {
   /** After this time, a run is gone with its artifacts. */
   retentionDays?: number
   pageSize?: number
+  /** GitLab's schedules are deactivated. */
+  isInactive?: boolean
   /** The next requests get these responses. */
   refusals?: (readonly [status: number, headers: Record<string, string>, body?: string])[]
   readonly readZip: (name: string) => Buffer
@@ -83,6 +85,7 @@ export async function serveCiApi(api: CiApi) {
       return void response.writeHead(found.zip ? 302 : 410, { location }).end()
     }
     if ('body' in found) return void response.end(JSON.stringify(found.body))
+    if (api.isInactive && searchParams.get('scope') === 'active') return void response.end('[]')
     const [page, size] = [Number(searchParams.get('page') ?? 1), api.pageSize ?? 100]
     const items = found.items.slice((page - 1) * size, page * size)
     searchParams.set('page', `${page + 1}`)

@@ -3,10 +3,13 @@
 import { existsSync, mkdirSync, mkdtempDisposableSync, renameSync, rmSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { z } from 'zod'
 import { listAllFiles } from '../../backup/locations/locations.ts'
+import { findLeaks } from '../../evidence/sign.ts'
+import { Texts } from '../../lib/schemas.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { detectStore } from '../../project/location.ts'
-import { PathBelow } from '../../verdict/record/files.ts'
+import { PathBelow, parseJson, readText } from '../../verdict/record/files.ts'
 import { isSigned } from '../../verdict/record/signature.ts'
 import type { Counts } from './collect-runs.ts'
 
@@ -16,7 +19,7 @@ const IN_RUN = /(?:^|\/)((\d{8})T\d{6}Z-[\w.+-]+)\/(.+)$/
 /**
  * Copies each run since a day into `out`, unless it is there with its signature. The audit report
  * verifies the runs.
- * @throws {WrongInput} if the location cannot be read, or has no run at all
+ * @throws {WrongInput} if the location cannot be read, has no run at all, or has a run with a secret
  */
 export async function collectRecords(place: string, since: string, out: string): Promise<Counts> {
   const store = detectStore(place)
@@ -42,9 +45,23 @@ export async function collectRecords(place: string, since: string, out: string):
       mkdirSync(dirname(join(draft.path, run, path)), { recursive: true })
       await writeFile(join(draft.path, run, path), await file.open())
     }
+    const [leak] = await findUnsignedLeaks(join(draft.path, run))
+    if (leak !== undefined)
+      throw new WrongInput(
+        `the run ${run} cannot be collected: ${leak}. Revoke the secret, and remove the run from ${place} and from where it is copied`,
+      )
     // An earlier copy may be of a test that had not ended.
     rmSync(join(out, run), { recursive: true, force: true })
     renameSync(join(draft.path, run), join(out, run))
   }
   return { downloaded: wanted.length, present: runs.size - wanted.length, missing: 0 }
+}
+
+/** `evidence sign` has checked a signed run. A test that was killed may have no readable `run.json`. */
+async function findUnsignedLeaks(folder: string): Promise<readonly string[]> {
+  if (isSigned(folder)) return []
+  const path = join(folder, 'run.json')
+  const stored = existsSync(path) ? parseJson(readText(path)) : undefined
+  const file = z.object({ leaks: Texts.optional() }).safeParse(stored).data ?? {}
+  return findLeaks({ folder, file })
 }

@@ -24,6 +24,7 @@ const START = {
   createdAt: '2026-01-01T00:00:00Z',
   retentionDays: 400,
   pageSize: 2,
+  isInactive: false,
 }
 const api: CiApi = { ...START, readZip: (name) => Buffer.from(zips[name] ?? []) }
 const server = await serveCiApi(api)
@@ -181,6 +182,11 @@ test('gitlab: a schedule that is older than our job expects no earlier nights', 
   expect((await collect('gitlab')).gaps).toEqual([])
 })
 
+test('gitlab: the nights of a deactivated schedule are missing', async () => {
+  Object.assign(api, { isInactive: true, runs: [night(1), night(2), night(3)] })
+  expect((await collect('gitlab')).gaps).toEqual([expect.stringContaining('night-2026-07-04')])
+})
+
 describe('on GitHub,', () => {
   const SHARDS = [1, 2].map((shard) => ({ name: `drill (${shard})` }))
   test.for<[string, CiRun, gaps: readonly string[]]>([
@@ -225,6 +231,11 @@ describe('on GitHub,', () => {
 
   test('the days between the first push of a workflow and its first night are no gaps', async () => {
     api.runs = [3, 4].map((day) => night(day, {}, { number: day - 2 }))
+    expect((await collect('github')).gaps).toEqual([])
+  })
+
+  test('the days before a first run by hand are no gaps', async () => {
+    api.runs = [night(4, {}, { number: 1, event: 'workflow_dispatch', comparison: 'identical' })]
     expect((await collect('github')).gaps).toEqual([])
   })
 
@@ -320,4 +331,20 @@ test('the records of a scheduled test are copied with their signatures', async (
   expect((await call()).stdout).toMatch(/^0 runs .* 1 already there/)
   rmSync(join(out, signature))
   expect((await call()).stdout).toMatch(/^1 run downloaded/)
+})
+
+test.for([
+  ['run.json', '{ "leaks": ["a/server.log"] }'],
+  ['server.log', 'token s.Q7dRk2VbN8xTfW3mLzY5cHjA'],
+] as const)('an unsigned record is not copied if its %s shows a secret', async ([name, text]) => {
+  const [store, out] = [newFolder(), newFolder()]
+  const run = join(store, '20260702T040000Z-snapshot-test')
+  mkdirSync(run)
+  writeFileSync(join(run, name), text)
+  const args = ['evidence', 'collect', store, '--since', '2026-07-01', '--out', out]
+  expect(await callDrill(args)).toMatchObject({
+    status: 64,
+    stderr: expect.stringMatching(/a secret in .*server.log/),
+  })
+  expect(globSync(['*', '.*'], { cwd: out })).toEqual([])
 })

@@ -144,7 +144,10 @@ async function readWorkflow(api: Api, file: string, since: string) {
   // A workflow exists from its first push to any branch, and has nights only after its merge.
   const first = runs.find(({ event }, i) => event === 'schedule' || runs[i]?.run_number !== i + 1)
   const isFirstNight = first !== undefined && first.run_number === runs.indexOf(first) + 1
-  const start = isFirstNight ? new Date(Date.parse(first.created_at) - LEEWAY_MS).toJSON() : created
+  const earliest = (first === undefined && runs[0]?.created_at) || created
+  const start = isFirstNight
+    ? new Date(Date.parse(first.created_at) - LEEWAY_MS).toJSON()
+    : earliest
   const crons = await readCrons(api, file)
   return {
     runs,

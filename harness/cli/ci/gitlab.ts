@@ -47,8 +47,9 @@ async function readHistory(api: Api, branch: string, since: string): Promise<His
     return { folder: `evidence-${id}`, at, path: `jobs/${id}/artifacts`, isExpired: !file }
   }
   const own = signing.filter((job) => findOrigin(job, branch) === undefined)
+  // The nights of a schedule that was deactivated are missing too.
   const schedules = await api.list(
-    'pipeline_schedules?scope=active&per_page=100',
+    'pipeline_schedules?per_page=100',
     z.array(Schedule),
     'a list of schedules',
   )
