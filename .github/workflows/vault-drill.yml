@@ -277,7 +277,7 @@ jobs:
       - name: Fetch the signed records of the scheduled snapshot test
         env:
           RECORDS: ${{ vars.DRILL_RECORDS }}
-        # A test has about 120 kB, and a failure stays open however old it is.
+        # A test has about 120 kB, and a failure of an earlier quarter may still be open.
         run: vault-drill evidence collect "$RECORDS" --since "$(date -u -d '-15 months' +%F)" --out records
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6
         with: { name: records, path: records/, overwrite: true, retention-days: 30 }

@@ -4,13 +4,14 @@ import { readActionFile } from '../evidence/action-file.ts'
 import { writeArchive } from '../evidence/archive.ts'
 import { type Audit, buildAudit } from '../evidence/audit.ts'
 import { markLostRuns, readCollections } from '../evidence/collection.ts'
-import { listUnexplained } from '../evidence/corrective-actions.ts'
+import { isUnclearRow, listUnexplained } from '../evidence/corrective-actions.ts'
 import { readDrills } from '../evidence/drills.ts'
 import { describeIncomplete, isComplete } from '../evidence/entries.ts'
 import { renderAuditPages, savePages } from '../evidence/pages.ts'
 import type { Period } from '../evidence/period.ts'
 import { readPolicy } from '../evidence/policy.ts'
 import { pruneCollected } from '../evidence/prune.ts'
+import { isInvalid } from '../evidence/verify.ts'
 import { count } from '../lib/count.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -43,6 +44,8 @@ export async function writeAuditReport(options: Runs & Readonly<Output>): Promis
   const signers = options.signers ?? (existsSync(ownSigners) ? requireSigners(ownSigners) : '')
   const noSigners = `List the public key of each signer in ${ownSigners}, or name such a list with --signers.`
   if (archive && !signers) throw new WrongInput(`an archive needs verified signers. ${noSigners}`)
+  if (options.prune && !signers)
+    throw new WrongInput(`--prune needs verified signers. ${noSigners}`)
   const audit = await readAudit(from, project, period, { signers, actionFile })
   if (archive && key && author) {
     mkdirSync(dirname(archive), { recursive: true })
@@ -74,10 +77,14 @@ function listAdvice({ policy, rows, drills, context, period }: Audit): readonly 
       .filter((id) => !known.has(id) && !isOfOtherPeriod(id))
       .map((id) => `${place} names ${id}, which is no ID of these runs.`),
   )
+  const invalid = new Set(drills.filter(isInvalid).map(({ run }) => basename(run.folder)))
+  const ofInvalid = expected.find(({ folder = '' }) => invalid.has(folder))
   const said = rows.flatMap(({ sentences }) => sentences)
   const incomplete = context.entries.filter((each) => !isComplete(each)).map(describeIncomplete)
   return [
     ...unknown,
+    ofInvalid &&
+      `For an invalid run, check ${SIGNERS_FILE} first. To let --prune delete it after its period, name its job in ${ACTION_FILE}: ${ofInvalid.id} for ${ofInvalid.folder}.`,
     ...incomplete.filter((text) => !said.includes(text)),
     !(policy.organization && policy.system) &&
       'For the first page, set evidence.organization and evidence.system in the project file.',
@@ -92,7 +99,11 @@ function draftEntries({ findings, gaps, context }: Audit, actionFile: string): r
   const failed = findings
     .filter(({ closedBy }) => !closedBy)
     .map((each) =>
-      each.failed[0] ? listUnexplained(each) : each.id && !each.due ? each.drills : [],
+      each.failed[0]
+        ? listUnexplained(each)
+        : (each.id && !each.due) || isUnclearRow(each)
+          ? each.drills
+          : [],
     )
     .map((drills) => drills.map(({ run }) => run.file.id))
   const entries = [...failed, gaps.map(({ id }) => id)]
@@ -128,6 +139,7 @@ async function readAudit(
   const collections = readCollections(from).map((each) =>
     markLostRuns(each, (folder) => readable.has(folder)),
   )
-  const context = { unreadable, entries, collections, hasSigners: signers !== '' }
+  const hasEnded = period.until < new Date().toISOString().slice(0, 10)
+  const context = { unreadable, entries, collections, hasEnded, hasSigners: signers !== '' }
   return buildAudit(drills, policy, period, context)
 }

@@ -3,9 +3,11 @@
 import { z } from 'zod'
 
 const UNDECIDED =
-  /^(tb[acd]|to ?do|fixme|wip|placeholder|to be (added|announced|confirmed|decided|defined|determined|done))\b/
+  /^(tb[acd]|todo|fixme|wip|to be (added|announced|confirmed|decided|defined|determined|done))\b/
+/** Without the punctuation, these words also begin a true cause. */
+const LABEL = /^\W*(to.do|placeholder)\s*[-:,(–—]/i
 const EMPTY_WORD =
-  /^(n a|t b [acd]|none|nil|null|unknown|pending|later|open|some(one|body)|nobody|x+|yyyy mm dd|cause|action|owner|name|)$/
+  /^(to do|placeholder( text)?|n a|t b [acd]|none|nil|null|unknown|pending|later|open|some(one|body)|nobody|x+|yyyy mm dd|cause|action|owner|name|)$/
 
 /** Whether a text says nothing: it is empty, or stands for a text that is yet to be written. */
 export function isPlaceholder(text: string): boolean {
@@ -13,7 +15,12 @@ export function isPlaceholder(text: string): boolean {
     .toLowerCase()
     .replaceAll(/[^\p{L}\p{N}]+/gu, ' ')
     .trim()
-  return UNDECIDED.test(words) || EMPTY_WORD.test(words) || /^<[^<>@]*>$/.test(text.trim())
+  return (
+    UNDECIDED.test(words) ||
+    LABEL.test(text) ||
+    EMPTY_WORD.test(words) ||
+    /^<[^<>@]*>$/.test(text.trim())
+  )
 }
 
 export const isDone = (due: string): boolean => /^done\.?$/i.test(due)

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
@@ -59,6 +59,14 @@ test.for<[string, readonly VerifiedRun[], readonly object[], says: RegExp]>([
   ['an entry with a due date', [first, pass], [entry([first], { due: '2027-01-01' })], /1 closed/],
   ['one entry for two runs', [first, second, pass], [entry([first, second])], /1 closed, 0 open/],
   ['an unsigned failure', [{ ...first, isSigned: false }, pass], [entry([first])], /1 closed/],
+  ...['Placeholder NODE was never replaced', 'To do the restore, the role needed a right'].map(
+    (cause): [string, VerifiedRun[], object[], RegExp] => [
+      cause,
+      [first, pass],
+      [entry([first], { cause })],
+      /1 closed/,
+    ],
+  ),
   ['only its entry', [first], [entry([first])], /^Not corrected/],
   ['a pass of another scenario', [first, other], [entry([first])], /^Not corrected/],
   ['an unsigned pass', [first, { ...pass, isSigned: false }], [entry([first])], /^Not corrected/],
@@ -68,6 +76,8 @@ test.for<[string, readonly VerifiedRun[], readonly object[], says: RegExp]>([
   ...[
     { cause: 'TBD' },
     { cause: 'todo: ask' },
+    { cause: 'To do: ask' },
+    { cause: 'Placeholder' },
     { cause: ' ' },
     { owner: 'n/a' },
     { owner: '<name>' },
@@ -122,6 +132,16 @@ test('the entry that the report prints closes nothing until it is filled in', as
   expect(readFileSync(join(project, 'a.html'), 'utf8')).toContain('no list of allowed signers')
 })
 
+test('--prune is refused without a list of signers', async () => {
+  const project = newFolder()
+  writeFileSync(join(project, 'vault-drill.yaml'), 'objectives: { rto: 30min, rpo: 1h }')
+  const options = ['--project', project, '--from', project, '--out', join(project, 'a.html')]
+  expect(await callDrill(['evidence', 'report', ...options, '--prune'])).toMatchObject({
+    status: 64,
+    stderr: expect.stringContaining('--prune needs verified signers'),
+  })
+})
+
 describe('a gap', () => {
   const at = (day: number) => `2026-07-0${day}T03:20:00.000Z`
   const collect = (gap: Partial<Expected>, change: Partial<Collection> = {}): Collection[] => {
@@ -156,19 +176,53 @@ describe('a gap', () => {
     expect(audit(drills, entries, collections).isMet).toBe(isMet)
   })
 
-  test('replaces an invalid run of an earlier period when the folder is pruned', () => {
-    const [reports, folder] = [newFolder(), basename(pass.run.folder)]
-    mkdirSync(join(reports, folder))
-    const problems = [{ kind: 'invalid', text: 'the key is unknown' } as const]
-    const drills = [{ ...pass, run: { ...pass.run, problems } }]
-    const later = { since: '2026-07-04', until: '2026-07-05' }
-    const built = buildAudit(drills, POLICY, later, { collections: collect({}) })
-    expect(pruneCollected(reports, built)).toBe(1)
-    expect(readCollections(reports)[0]?.expected.map(({ problem }) => problem)).toEqual([
-      'it has expired',
-      'its run was invalid',
-    ])
+  test('of a failed job stays open until that job has run again', () => {
+    const weekly = { ...FAILED, job: 'drill-kubernetes' }
+    expect(audit([pass], EXPLAINED, collect(weekly)).isMet).toBe(false)
   })
+
+  test.for<[string, Partial<Expected>]>([
+    ['a job that was removed', { job: 'drill-kubernetes', at: '2026-05-01T00:00:00.000Z' }],
+    ['a night without a job', { job: undefined }],
+    ['a bundle', { job: 'report' }],
+  ])('of %s closes with the pass of any drill', ([, gap]) => {
+    const isMet = (drills: VerifiedRun[]) =>
+      audit(drills, EXPLAINED, collect({ ...FAILED, ...gap })).isMet
+    expect([isMet([]), isMet([pass])]).toEqual([false, true])
+  })
+
+  test.for([
+    ['2026-07-04T13:00:00.000Z', false, true],
+    ['2026-07-04T13:00:00.000Z', true, false],
+    ['2026-07-05T12:00:00.000Z', true, true],
+  ] as const)(
+    'may follow a collection until %s if the period has ended: %s',
+    ([until, hasEnded, isMet]) => {
+      const context = {
+        collections: collect({}, { until }),
+        entries: read(JSON.stringify(EXPLAINED)),
+      }
+      expect(buildAudit([pass], POLICY, PERIOD, { ...context, hasEnded }).isMet).toBe(isMet)
+    },
+  )
+
+  test.for([
+    ['got', 1, 'its run was invalid'],
+    [pass.run.file.id, 0, undefined],
+  ] as const)(
+    'replaces a pruned invalid run only with an entry for its job: %#',
+    ([id, deleted, problem]) => {
+      const [reports, folder] = [newFolder(), basename(pass.run.folder)]
+      mkdirSync(join(reports, folder))
+      const problems = [{ kind: 'invalid', text: 'the key is unknown' } as const]
+      const drills = [{ ...pass, run: { ...pass.run, problems } }]
+      const later = { since: '2026-07-04', until: '2026-07-05' }
+      const context = { collections: collect({}), entries: read(JSON.stringify([entry([id])])) }
+      expect(pruneCollected(reports, buildAudit(drills, POLICY, later, context))).toBe(deleted)
+      expect(existsSync(join(reports, folder))).toBe(deleted === 0)
+      expect(readCollections(reports)[0]?.expected[1]?.problem).toBe(problem)
+    },
+  )
 
   test('stays on the first page after it is explained', () => {
     expect(summarizeAudit(audit([pass], EXPLAINED, collect(FAILED))).sentence).toBe(

@@ -155,7 +155,14 @@ const PACKED_AGAIN =
 
 async function deriveReport(root: string, drills: readonly VerifiedRun[], manifest: Manifest) {
   const { policy, period, unreadable, invalid, entries = [], collections = [], author } = manifest
-  const audit = buildAudit(drills, policy, period, { unreadable, invalid, entries, collections })
+  const context = {
+    unreadable,
+    invalid,
+    entries,
+    collections,
+    hasEnded: manifest.hasEnded ?? false,
+  }
+  const audit = buildAudit(drills, policy, period, context)
   return { audit, page: await writeAuditPages(root, audit, author) }
 }
 

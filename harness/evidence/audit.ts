@@ -43,6 +43,8 @@ export type Context = {
   readonly collections: readonly Collection[]
   /** Whether the runs were verified with a list of allowed signers. */
   readonly hasSigners: boolean
+  /** Whether the last day of the period was over when the report was written. */
+  readonly hasEnded: boolean
 }
 
 export type Audit = ReturnType<typeof buildAudit>
@@ -58,7 +60,7 @@ export function buildAudit(
   given: Partial<Context> = {},
 ) {
   const none = { unreadable: [], invalid: [], entries: [], collections: [] }
-  const context: Context = { ...none, hasSigners: true, ...given }
+  const context: Context = { ...none, hasSigners: true, hasEnded: false, ...given }
   const { entries, collections, hasSigners } = context
   // An invalid run is included whatever its date, because the date may be forged.
   // An earlier unsigned pass hides nothing, and a newer version may derive other numbers from it.
@@ -94,7 +96,7 @@ export function buildAudit(
     ...ofDemands,
     ...judgeRealCluster(ofDemands, samples, policy, entries),
     judgeFindings(findings, entries, period),
-    ...judgeGaps(collections, gaps, period),
+    ...judgeGaps(collections, gaps, period, context.hasEnded),
     judgeRecords(drills, context, period),
   ]
   const clauses = listClauses(policy.standards, rows, policy.forStandards.flatMap(judge))

@@ -29,6 +29,9 @@ const Expected = z.strictObject({
 })
 export type Expected = z.infer<typeof Expected>
 
+/** The `job` of a lost artifact with the runs of earlier months. */
+export const BUNDLE_JOB = 'report'
+
 export const Collection = z.strictObject({
   format: Format,
   /** Such as `github:acme/dr`. */

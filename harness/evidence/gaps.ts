@@ -7,7 +7,7 @@ import { basename } from 'node:path'
 import { count } from '../lib/count.ts'
 import { hours } from '../lib/time.ts'
 import { ACTION_FILE } from '../project/file-names.ts'
-import type { Collection, Expected } from './collection.ts'
+import { BUNDLE_JOB, type Collection, type Expected } from './collection.ts'
 import { countsAsEvidence } from './drills.ts'
 import { type Entry, findEntry } from './entries.ts'
 import { formatDay, type Period } from './period.ts'
@@ -21,6 +21,9 @@ export type Gap = Expected & {
   readonly isOpen: boolean
 }
 
+/** Each job of the generated workflow runs at least once a week. */
+const REMOVED_AFTER_MS = hours(24 * 31)
+
 /** Lists the gaps of the period, and the earlier ones that are open, from oldest to newest. */
 export function listGaps(
   collections: readonly Collection[],
@@ -32,10 +35,15 @@ export function listGaps(
   const passes = drills.filter((each) => countsAsEvidence(each) && each.run.file.exitCode === 0)
   const hasPassedSince = ({ at, job }: Expected) => {
     const later = all.filter((each) => each.job === job && each.at > at)
-    // Any pass will do for a job that the workflow no longer has.
     const isOfJob = ({ run }: VerifiedRun) =>
-      later.length === 0 || later.some(({ folder }) => folder === basename(run.folder))
-    return passes.some((drill) => drill.run.file.started > at && isOfJob(drill))
+      later.some(({ folder }) => folder === basename(run.folder))
+    // A job that leaves no runs, or that the workflow no longer has, cannot pass again.
+    const standsIn = ({ run }: VerifiedRun) =>
+      run.scenarios.some(({ kind }) => !kind.describeSubject) &&
+      (job === undefined ||
+        job === BUNDLE_JOB ||
+        (later.length === 0 && Date.parse(run.file.started) - Date.parse(at) > REMOVED_AFTER_MS))
+    return passes.some((each) => each.run.file.started > at && (isOfJob(each) || standsIn(each)))
   }
   return all
     .filter(({ problem }) => problem !== undefined)
@@ -58,12 +66,13 @@ export function judgeGaps(
   collections: readonly Collection[],
   gaps: readonly Gap[],
   period: Period,
+  hasEnded: boolean,
 ): readonly Row[] {
   if (collections.length === 0) return []
   const open = gaps.filter(({ isOpen }) => isOpen)
   const more = open.length - MAX_DESCRIBED
   const problems = [
-    ...collections.flatMap((each) => findUncollected(each, period)),
+    ...collections.flatMap((each) => findUncollected(each, period, hasEnded)),
     ...open.slice(0, MAX_DESCRIBED).map(describeOpenGap),
     ...(more > 0 ? [`${count(more, 'later gap')} may hide a failure too`] : []),
   ]
@@ -72,9 +81,13 @@ export function judgeGaps(
   return [problems[0] || !gaps[0] ? row : { ...row, sentences: [summarizeGaps(gaps)] }]
 }
 
-/** The night of the last day may be yet to come. */
-function findUncollected({ source, since, until }: Collection, period: Period): readonly string[] {
-  const isStale = Date.parse(until) < Date.parse(period.until) - hours(12)
+/** A collection ends 12 hours before it was made. Until the period has ended, its last night may be yet to come. */
+function findUncollected(
+  { source, since, until }: Collection,
+  period: Period,
+  hasEnded: boolean,
+): readonly string[] {
+  const isStale = Date.parse(until) < Date.parse(period.until) + hours(hasEnded ? 12 : -12)
   return [
     since.slice(0, 10) > period.since && `before ${formatDay(since)}`,
     isStale && `after ${formatDay(until)}`,

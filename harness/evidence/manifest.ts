@@ -80,5 +80,7 @@ export const Manifest = z.strictObject({
   entries: list(Entry).exactOptional(),
   /** What was expected from a CI system, and what could not be collected. */
   collections: list(Collection).exactOptional(),
+  /** Whether the last day of the period was over when the archive was written. */
+  hasEnded: z.boolean().exactOptional(),
 })
 export type Manifest = z.infer<typeof Manifest>

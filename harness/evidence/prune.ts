@@ -2,13 +2,15 @@ import { rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { type Audit, hasSameTable, rebuildAudit } from './audit.ts'
 import { latest, writeCollection } from './collection.ts'
+import { findEntry } from './entries.ts'
 import { getDay } from './period.ts'
 import { isInvalid, type VerifiedRun } from './verify.ts'
 
 /**
  * Deletes the collected runs from before the period that the report does not need, and forgets the
- * explained gaps of that time. Open failures stay. An invalid run becomes a gap, which an entry can
- * explain, so that a bundle does not keep each later report red. Returns the number of deleted runs.
+ * explained gaps of that time. Open failures stay. So does an invalid run, because the mistake may
+ * be in the list of signers: only an entry for its job turns it into a gap. Returns the number of
+ * deleted runs.
  */
 export function pruneCollected(reports: string, audit: Audit): number {
   const { drills, runs, gaps, period, context } = audit
@@ -21,7 +23,9 @@ export function pruneCollected(reports: string, audit: Audit): number {
     runs.includes(drill) ||
     // A review may accept a difference for good.
     drill.review.actions.some(({ action }) => action !== '')
-  const isSame = hasSameTable(audit, rebuildAudit(audit, drills.filter(isNeeded)))
+  // What an invalid run needs is not known.
+  const isSame =
+    !drills.some(isInvalid) && hasSameTable(audit, rebuildAudit(audit, drills.filter(isNeeded)))
   const listFolders = (some: readonly VerifiedRun[]) =>
     new Set(some.map(({ run }) => basename(run.folder)))
   const unneeded = listFolders(drills.filter((drill) => isSame && !isNeeded(drill)))
@@ -33,9 +37,10 @@ export function pruneCollected(reports: string, audit: Audit): number {
       const { id, at, folder = '', problem } = each
       if (at >= start) return each
       if (problem) return gaps.some((gap) => gap.id === id) ? each : []
-      if (!unneeded.has(folder) && !invalid.has(folder)) return each
+      const isGivenUp = invalid.has(folder) && findEntry(context.entries, id) !== undefined
+      if (!unneeded.has(folder) && !isGivenUp) return each
       deleted.push(folder)
-      return invalid.has(folder) ? { ...each, problem: 'its run was invalid' } : []
+      return isGivenUp ? { ...each, problem: 'its run was invalid' } : []
     })
     writeCollection(reports, { ...collection, since: latest(collection.since, start), expected })
   }

@@ -5,6 +5,7 @@ import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { z } from 'zod'
 import {
+  BUNDLE_JOB,
   type Collection,
   type Expected,
   earliest,
@@ -133,7 +134,11 @@ async function addBundle(api: Api, bundles: readonly Job[], known: Collection, o
       return undefined
     })
     if (problem === undefined) return merged
-    lost ??= { ...job, problem: `${problem}; it held the open failures of earlier quarters` }
+    lost ??= {
+      ...job,
+      job: BUNDLE_JOB,
+      problem: `${problem}; it held the open failures of earlier quarters`,
+    }
   }
   // An earlier collection in this folder has those failures.
   return lost && known.expected.length === 0 ? { ...known, expected: [lost] } : known
