@@ -122,7 +122,7 @@ const OF_SERVER = [
 ] as const
 
 type Rows = (typeof OF_MOUNTS)[keyof typeof OF_MOUNTS] | typeof OF_ANY_MOUNT | typeof OF_SERVER
-export type Noun = Rows[number][1] | 'entry'
+type Noun = Rows[number][1] | 'entry'
 
 /**
  * Returns a function that names the entry of a storage key, such as `logical/UUID/policy/cards`.
