@@ -15,7 +15,7 @@ const Expected = z.strictObject({
   at: z.iso.datetime(),
   /** The name of the job, if the CI system still has it. */
   job: z.string().optional(),
-  /** It is the drill of a scheduled night. */
+  /** Whether the job is the drill of a scheduled night. */
   isNight: z.boolean(),
   /** The result in the words of the CI system, such as `failure`. */
   conclusion: z.string().optional(),

@@ -17,7 +17,7 @@ import type { VerifiedRun } from './verify.ts'
 export type Gap = Expected & {
   readonly day: string
   readonly entry: Entry | undefined
-  /** It has no entry, or its job has failed and none has passed since. */
+  /** Whether the gap has no entry, or the gap's job has failed and has not passed since. */
   readonly isOpen: boolean
 }
 

@@ -181,7 +181,7 @@ const WITHOUT_EFFECT_ON_PROOFS = [
   // They change how a procedure is judged, and not what it does.
   'runbook.may-fail',
   'runbook.may-be-refused',
-  // It changes how a listing is judged, and the result still names the job.
+  // This key changes how a listing is judged, and the result still names the job.
   'backups.accept.stopped-job',
   // They give a watch access to its cluster.
   'clusters.*.ca',

@@ -15,7 +15,7 @@ export type TouchedItem = Pick<Change, 'part' | 'name'> & {
   readonly afterFault: unknown
   /** The state after the repair. */
   readonly now: unknown
-  /** Its states in the snapshots that the repair has restored. The RPO judges a return to one. */
+  /** The item's state in each restored snapshot. The RPO judges a return to such a state. */
   readonly inSnapshots: readonly unknown[]
 }
 

@@ -460,7 +460,7 @@ export const CommonEvent = z.discriminatedUnion('type', [
     explanation: list(z.string()).optional(),
     /** The error came out of a function of the user's scenario. */
     isOfUserCode: z.literal(true).optional(),
-    /** Its output says that Vault had no leader, or did not respond. */
+    /** The step's output says that Vault had no leader, or did not respond. */
     showsOutage: z.literal(true).optional(),
     /** The length of the wait that ran out, if it is known. */
     waitedMs: Ms.optional(),
