@@ -46,13 +46,13 @@ export type CiApi = {
   runs: readonly CiRun[]
   repository: object
   crons: readonly string[]
-  /** When the workflows and schedules were created. */
+  /** When the file of the job was first committed. */
   createdAt: string
   /** After this time, a run is gone with its artifacts. */
   retentionDays?: number
   pageSize?: number
-  /** GitLab's schedules are deactivated. */
-  isInactive?: boolean
+  /** The text of the job's file, in place of one with `crons`. `null` is a file that was deleted. */
+  jobFile?: string | null | undefined
   /** The next requests get these responses. */
   refusals?: (readonly [status: number, headers: Record<string, string>, body?: string])[]
   readonly readZip: (name: string) => Buffer
@@ -78,14 +78,14 @@ export async function serveCiApi(api: CiApi) {
     const [status, refusal, text] = api.refusals?.shift() ?? []
     if (status) return void response.writeHead(status, refusal).end(text)
     const { pathname, searchParams } = new URL(url, 'http://localhost')
-    const found = headers.authorization === 'Bearer right' ? respond(api, pathname) : undefined
+    const found =
+      headers.authorization === 'Bearer right' ? respond(api, pathname, searchParams) : undefined
     if (found === undefined) return void response.writeHead(404).end('{}')
     if ('zip' in found) {
       const location = `${storage.address}/${encodeURIComponent(found.zip ?? '')}`
       return void response.writeHead(found.zip ? 302 : 410, { location }).end()
     }
     if ('body' in found) return void response.end(JSON.stringify(found.body))
-    if (api.isInactive && searchParams.get('scope') === 'active') return void response.end('[]')
     const [page, size] = [Number(searchParams.get('page') ?? 1), api.pageSize ?? 100]
     const items = found.items.slice((page - 1) * size, page * size)
     searchParams.set('page', `${page + 1}`)
@@ -115,7 +115,7 @@ type Found =
 /** The ID of a job, and of its artifact. */
 const getJobId = ({ number }: CiRun, index: number): number => 100 * number + index
 
-function respond(api: CiApi, pathname: string): Found | undefined {
+function respond(api: CiApi, pathname: string, query: URLSearchParams): Found | undefined {
   const oldest = Date.now() - hours(24 * (api.retentionDays ?? Infinity))
   const runs = api.runs
     .filter(({ at }) => Date.parse(at) > oldest)
@@ -141,13 +141,20 @@ function respond(api: CiApi, pathname: string): Found | undefined {
   if (service === undefined) return undefined
   if (owner) return { zip: owner.state ? undefined : owner.zip }
   if (path === '') return { body: api.repository }
-  return service.startsWith('repos') ? askGitHub(api, runs, jobs, path) : askGitLab(api, jobs, path)
+  return service.startsWith('repos')
+    ? askGitHub(api, runs, jobs, path)
+    : askGitLab(api, jobs, path, query)
+}
+
+function serveJobFile({ jobFile }: CiApi, usual: object): Found | undefined {
+  if (jobFile === null) return undefined
+  return { body: { content: Buffer.from(jobFile ?? stringify(usual)).toString('base64') } }
 }
 
 type Listed = CiJob & { run: CiRun; id: number; name: string; attempt: number }
 
 function askGitHub(
-  { crons, createdAt }: CiApi,
+  api: CiApi,
   runs: readonly CiRun[],
   jobs: readonly Listed[],
   path: string,
@@ -189,9 +196,8 @@ function askGitHub(
     const own = runs.filter((run) => getFile(run) === file)
     if (own.length === 0 && runs.length > 0) return undefined
     if (ofRuns) return { key: 'workflow_runs', items: own.map(describe) }
-    const text = stringify({ on: { schedule: crons.map((cron) => ({ cron })) } })
-    const content = Buffer.from(text).toString('base64')
-    return { body: path.startsWith('contents') ? { content } : { created_at: createdAt } }
+    if (!path.startsWith('contents')) return { body: { created_at: api.createdAt } }
+    return serveJobFile(api, { on: { schedule: api.crons.map((cron) => ({ cron })) } })
   }
   const run = runs.find(({ number }) => `${number}` === /\d+/.exec(path)?.[0])
   if (run === undefined) return undefined
@@ -217,10 +223,14 @@ function askGitHub(
 
 const STATUSES: Readonly<Record<string, string>> = { failure: 'failed', cancelled: 'canceled' }
 
-function askGitLab({ crons, createdAt }: CiApi, jobs: readonly Listed[], path: string) {
-  if (path === 'pipeline_schedules') {
-    const about = { ref: 'refs/heads/trunk', cron_timezone: 'Etc/UTC', created_at: createdAt }
-    return { items: crons.map((cron, id) => ({ id, cron, ...about })) }
+/** The project has no pipeline schedule, as if each had been deleted. */
+function askGitLab(api: CiApi, jobs: readonly Listed[], path: string, query: URLSearchParams) {
+  const file = '.gitlab/vault-drill.yml'
+  if (path === `repository/files/${encodeURIComponent(file)}` && query.get('ref') === 'trunk')
+    return serveJobFile(api, { '.vault-drill': { variables: { SCHEDULE: api.crons[0] } } })
+  if (path === 'repository/commits' && query.get('path') === file) {
+    const times = [new Date().toISOString(), api.createdAt]
+    return { items: times.map((at, i) => ({ id: `c${i}`, committed_date: at })) }
   }
   const items = jobs.map(({ run, id, name, conclusion, zip, state }) => ({
     id,

@@ -75,13 +75,13 @@ export function connect(base: string, tokenVariable: string, repository: string)
    * has shifted the pages.
    * @param isOld the list ends with the first page that has only such items
    */
-  async function list<Item extends { readonly id: number }>(
+  async function list<Item extends { readonly id: number | string }>(
     path: string,
     shape: z.ZodType<readonly Item[]>,
     what: string,
     isOld: (item: Item) => boolean = () => false,
   ): Promise<readonly Item[]> {
-    const items = new Map<number, Item>()
+    const items = new Map<Item['id'], Item>()
     for (let [page, next] = [1, path]; page <= MAX_PAGES; page++) {
       const response = await get(next)
       const listed = await parse(next, readBody(response), shape, what)

@@ -24,7 +24,7 @@ const START = {
   createdAt: '2026-01-01T00:00:00Z',
   retentionDays: 400,
   pageSize: 2,
-  isInactive: false,
+  jobFile: undefined,
 }
 const api: CiApi = { ...START, readZip: (name) => Buffer.from(zips[name] ?? []) }
 const server = await serveCiApi(api)
@@ -105,10 +105,17 @@ describe.for(['github', 'gitlab'])('on %s,', (service) => {
 
   test.for<[string, Partial<CiApi>]>([
     ['the schedule leaves them out', { crons: ['17 3 * * 5,6'] }],
-    ['the schedule is newer', { createdAt: '2026-07-02T12:00:00Z' }],
+    ['the job is newer', { createdAt: '2026-07-02T12:00:00Z' }],
   ])('no nights are expected if %s', async ([, change]) => {
     Object.assign(api, change, { runs: [3, 4].map((day) => night(day, {}, { number: day - 2 })) })
     expect((await collect(service)).gaps).toEqual([])
+  })
+
+  test('each night is expected after the job was removed with its runs', async () => {
+    Object.assign(api, { jobFile: null, runs: [] })
+    expect((await collect(service)).gaps).toEqual(
+      [1, 2, 3, 4].map((day) => expect.stringContaining(`night-2026-07-0${day}`)),
+    )
   })
 
   test('a second job of a night does not stand in for the first', async () => {
@@ -177,14 +184,16 @@ test.for([
   expect((await collect(service)).stdout).toMatch(/^5 runs .* 0 missing/)
 })
 
-test('gitlab: a schedule that is older than our job expects no earlier nights', async () => {
-  api.runs = [night(1, { name: 'build' }), night(2, { name: 'build' }), night(3), night(4)]
-  expect((await collect('gitlab')).gaps).toEqual([])
-})
-
-test('gitlab: the nights of a deactivated schedule are missing', async () => {
-  Object.assign(api, { isInactive: true, runs: [night(1), night(2), night(3)] })
-  expect((await collect('gitlab')).gaps).toEqual([expect.stringContaining('night-2026-07-04')])
+test.for<[string, Partial<CiApi>, days: readonly number[]]>([
+  ['its file has no schedule', { jobFile: '.vault-drill: { script: !reference [a] }' }, [1, 3]],
+  ['its file is damaged', { jobFile: '{ [' }, [1, 3]],
+  ['its schedule is monthly', { crons: ['17 3 3 * *'] }, [3]],
+  ['it has moved into its file since', { createdAt: '2026-07-04T12:00:00Z' }, [3]],
+])('gitlab: the missing nights of a job if %s', async ([, change, days]) => {
+  Object.assign(api, change, { runs: [night(1, { name: 'build' }), night(2), night(4)] })
+  expect((await collect('gitlab')).gaps).toEqual(
+    days.map((day) => expect.stringContaining(`night-2026-07-0${day}`)),
+  )
 })
 
 describe('on GitHub,', () => {
@@ -231,6 +240,11 @@ describe('on GitHub,', () => {
 
   test('the days between the first push of a workflow and its first night are no gaps', async () => {
     api.runs = [3, 4].map((day) => night(day, {}, { number: day - 2 }))
+    expect((await collect('github')).gaps).toEqual([])
+  })
+
+  test('a workflow without a schedule expects no nights', async () => {
+    Object.assign(api, { jobFile: 'on: workflow_dispatch', runs: [night(1)] })
     expect((await collect('github')).gaps).toEqual([])
   })
 

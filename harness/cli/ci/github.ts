@@ -8,7 +8,7 @@ import { z } from 'zod'
 import { latest } from '../../evidence/collection.ts'
 import { readYamlValues } from '../../lib/yaml.ts'
 import type { Api } from './api.ts'
-import { type History, type Job, LEEWAY_MS, type Service, Time } from './history.ts'
+import { EACH_NIGHT, type History, type Job, LEEWAY_MS, type Service, Time } from './history.ts'
 
 export const GITHUB: Service = {
   locate: (name) => `${process.env.GITHUB_API_URL ?? 'https://api.github.com'}/repos/${name}`,
@@ -106,11 +106,14 @@ async function readHistory(api: Api, branch: string, since: string): Promise<His
     found.push(...ofRun.jobs)
     bundles.push(...ofRun.bundles)
   }
+  const stated = [...workflows.values()].flatMap(({ schedules }) => schedules ?? [])
+  // Without the file of any workflow, nothing says which nights were left out on purpose.
+  const isStated = [...workflows.values()].some(({ schedules }) => schedules)
   return {
     jobs: found,
     foreign,
     bundles: bundles.sort((a, b) => b.at.localeCompare(a.at)),
-    schedules: [...workflows.values()].flatMap(({ schedules }) => schedules),
+    schedules: isStated ? stated : [{ cron: EACH_NIGHT, timezone: 'UTC', since }],
     numbered: Object.fromEntries([...workflows].map(([file, each]) => [file, each.numbered])),
   }
 }
@@ -133,7 +136,7 @@ async function readWorkflow(api: Api, file: string, since: string) {
   const path = `actions/workflows/${encodeURIComponent(file)}`
   const Workflow = z.object({ created_at: Time.optional() })
   const created = (await api.find(path, Workflow, 'a workflow'))?.created_at
-  if (created === undefined) return { runs: [], schedules: [], numbered: [] }
+  if (created === undefined) return { runs: [], schedules: undefined, numbered: [] }
   const isOld = ({ created_at: at }: ListedRun) => at < since
   const Page = inKey('workflow_runs', ListedRun)
   const listed = await api.list(`${path}/runs?per_page=100&page=1`, Page, 'workflow runs', isOld)
@@ -151,7 +154,7 @@ async function readWorkflow(api: Api, file: string, since: string) {
   const crons = await readCrons(api, file)
   return {
     runs,
-    schedules: crons.map((each) => ({ ...each, since: latest(start, created) })),
+    schedules: crons?.map((each) => ({ ...each, since: latest(start, created) })),
     numbered: created >= since ? [{ number: 0, at: created }, ...numbered] : numbered,
   }
 }
@@ -162,12 +165,17 @@ const Triggers = z.object({
   }),
 })
 
-/** Reads the schedules in the file of a workflow, as the default branch has it today. */
+/** The report and the bundle start on one day of a month. */
+const MONTHLY = /^\S+\s+\S+\s+\d+\s/
+
+/** Reads the schedules of the nights in the file of a workflow, if the default branch has it today. */
 async function readCrons(api: Api, file: string) {
   const path = `contents/.github/workflows/${encodeURIComponent(file)}`
-  const { content = '' } = (await api.find(path, z.object({ content: z.string() }), 'a file')) ?? {}
-  const text = Buffer.from(content, 'base64').toString()
-  return Triggers.safeParse(readYamlValues(text)[0]).data?.on.schedule ?? []
+  const found = await api.find(path, z.object({ content: z.string() }), 'a file')
+  if (found === undefined) return undefined
+  const [values] = readYamlValues(Buffer.from(found.content, 'base64').toString())
+  const crons = Triggers.safeParse(values).data?.on.schedule ?? []
+  return crons.filter(({ cron }) => !MONTHLY.test(cron))
 }
 
 /** Lists what each attempt of a run should have uploaded. */

@@ -1,9 +1,10 @@
 /** Reads the history of a project on GitLab. A job outlives its artifacts, and a retry is a new job. */
 
 import { z } from 'zod'
-import { latest } from '../../evidence/collection.ts'
+import { earliest } from '../../evidence/collection.ts'
+import { readYamlValues } from '../../lib/yaml.ts'
 import type { Api } from './api.ts'
-import { type History, type Service, Time } from './history.ts'
+import { EACH_NIGHT, type History, type Service, Time } from './history.ts'
 
 export const GITLAB: Service = {
   locate: (name) =>
@@ -13,6 +14,7 @@ export const GITLAB: Service = {
 }
 
 /** The names in `gitlab.liquid`. */
+const JOB_FILE = encodeURIComponent('.gitlab/vault-drill.yml')
 const SIGNING_JOB = /^vault-drill(-sign|-docker|-kubernetes|-backups)?$/
 
 const GitLabJob = z.object({
@@ -23,17 +25,9 @@ const GitLabJob = z.object({
   artifacts_file: z.unknown().optional(),
   ref: z.string(),
   tag: z.boolean(),
-  pipeline: z.object({ id: z.int(), source: z.string() }),
+  pipeline: z.object({ source: z.string() }),
 })
 type GitLabJob = z.infer<typeof GitLabJob>
-
-const Schedule = z.object({
-  id: z.int(),
-  ref: z.string(),
-  cron: z.string(),
-  cron_timezone: z.string().nullish(),
-  created_at: Time,
-})
 
 async function readHistory(api: Api, branch: string, since: string): Promise<History> {
   // Pages by number end after 50,000 jobs.
@@ -47,42 +41,48 @@ async function readHistory(api: Api, branch: string, since: string): Promise<His
     return { folder: `evidence-${id}`, at, path: `jobs/${id}/artifacts`, isExpired: !file }
   }
   const own = signing.filter((job) => findOrigin(job, branch) === undefined)
-  // The nights of a schedule that was deactivated are missing too.
-  const schedules = await api.list(
-    'pipeline_schedules?per_page=100',
-    z.array(Schedule),
-    'a list of schedules',
-  )
-  // A schedule may be older than our job in its pipelines.
-  const ours = all.filter(({ name }) => name.startsWith('vault-drill'))
-  const before = all.find(
-    ({ id, pipeline }) =>
-      pipeline.source === 'schedule' &&
-      ours.every((each) => each.id > id && each.pipeline.id !== pipeline.id),
-  )
+  const jobs = own.map((job) => ({
+    id: `job-${job.id}`,
+    at: job.created_at,
+    job: job.name,
+    isNight: job.pipeline.source === 'schedule' && job.name !== 'vault-drill-backups',
+    conclusion: job.status,
+    artifact: toArtifact(job),
+    isRunning: !['success', 'failed', 'canceled'].includes(job.status),
+  }))
+  const { cron, committed = since } = await readJobFile(api, branch)
+  // The job may have been in another file before.
+  const start = jobs.reduce((first, { at }) => earliest(first, at), committed)
   return {
-    jobs: own.map((job) => ({
-      id: `job-${job.id}`,
-      at: job.created_at,
-      job: job.name,
-      isNight: job.pipeline.source === 'schedule' && job.name !== 'vault-drill-backups',
-      conclusion: job.status,
-      artifact: toArtifact(job),
-      isRunning: !['success', 'failed', 'canceled'].includes(job.status),
-    })),
+    jobs,
     foreign: signing.flatMap((job) => {
       const origin = findOrigin(job, branch)
       return origin === undefined ? [] : { ...toArtifact(job), origin }
     }),
-    schedules: schedules
-      .filter(({ ref }) => ref.replace(/^refs\/heads\//, '') === branch)
-      .map(({ cron, cron_timezone: zone, created_at: created }) => {
-        const start = latest(created, before?.created_at ?? created)
-        return { cron, timezone: zone || 'UTC', since: start }
-      }),
+    schedules: [{ cron, timezone: 'UTC', since: start }],
     bundles: [],
     numbered: {},
   }
+}
+
+const Commit = z.object({ id: z.string(), committed_date: Time })
+const JobFile = z.object({
+  '.vault-drill': z.object({ variables: z.object({ SCHEDULE: z.string() }) }),
+})
+
+/**
+ * Reads which nights the job's file expects, and when that file reached the default branch. GitLab's
+ * own schedules cannot tell that, because a deleted or edited one leaves no trace.
+ */
+async function readJobFile(api: Api, branch: string) {
+  const ref = encodeURIComponent(branch)
+  const path = `repository/commits?ref_name=${ref}&path=${JOB_FILE}&first_parent=true&per_page=100`
+  const commits = await api.list(path, z.array(Commit), 'a list of commits')
+  const File = z.object({ content: z.string() })
+  const file = await api.find(`repository/files/${JOB_FILE}?ref=${ref}`, File, 'a file')
+  const [values] = readYamlValues(Buffer.from(file?.content ?? '', 'base64').toString())
+  const cron = JobFile.safeParse(values).data?.['.vault-drill'].variables.SCHEDULE ?? EACH_NIGHT
+  return { cron, committed: commits.at(-1)?.committed_date }
 }
 
 /** The `ref` of a merge request's job can be the name of its source branch, also in a fork. */

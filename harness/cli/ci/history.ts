@@ -24,6 +24,10 @@ export type Job = Omit<Expected, 'folder' | 'problem'> & {
   readonly isRunning: boolean
 }
 
+/** The schedule that applies if the repository states none that can be read. */
+export const EACH_NIGHT = '17 3 * * *'
+
+/** A schedule as the repository states it. Nothing that is removed from the CI system changes it. */
 type Schedule = {
   readonly cron: string
   readonly timezone: string
@@ -103,35 +107,33 @@ export function listVanished(
   return [...missing, ...deleted]
 }
 
-/** Lists the first time of each day at which a schedule starts. A monthly schedule is no night. */
+/** Lists the first time of each day at which a schedule starts. */
 function listNights(
   schedules: readonly Schedule[],
   { since, until }: Pick<Collection, 'since' | 'until'>,
 ): readonly string[] {
-  const times = schedules
-    .filter(({ cron }) => !/^\S+\s+\S+\s+\d+\s/.test(cron))
-    .flatMap((schedule) => {
-      const cron = parseCron(schedule)
-      const found: string[] = []
-      let after = Math.max(Date.parse(since), Date.parse(schedule.since)) - 1
-      for (;;) {
-        const at = cron?.nextRun(new Date(after))?.toISOString()
-        if (at === undefined || at >= until) return found
-        found.push(at)
-        after = Date.parse(at.slice(0, 10)) + hours(24) - 1
-      }
-    })
+  const times = schedules.flatMap((schedule) => {
+    const cron = parseCron(schedule)
+    const found: string[] = []
+    let after = Math.max(Date.parse(since), Date.parse(schedule.since)) - 1
+    for (;;) {
+      const at = cron?.nextRun(new Date(after))?.toISOString()
+      if (at === undefined || at >= until) return found
+      found.push(at)
+      after = Date.parse(at.slice(0, 10)) + hours(24) - 1
+    }
+  })
   return [...Map.groupBy(times.sort(), (at) => at.slice(0, 10)).values()].flatMap(
     ([at]) => at ?? [],
   )
 }
 
-/** GitLab also accepts forms of its own, and zones such as `Berlin`. */
+/** GitLab also accepts forms of its own. */
 function parseCron({ cron, timezone }: Schedule): Cron | undefined {
   for (const [pattern, zone] of [
     [cron, timezone],
     [cron, 'UTC'],
-    ['0 3 * * *', 'UTC'],
+    [EACH_NIGHT, 'UTC'],
   ] as const) {
     try {
       const parsed = new Cron(pattern, { timezone: zone })

@@ -162,7 +162,7 @@ test.for(['github', 'gitlab'])('on %s, no loss turns a red report green', async 
   const examples =
     service === 'github'
       ? [...loseOnlyFailure(3, 2), ...loseOnlyFailure(6, 4), ...loseOnlyFailure(0, 1)]
-      : loseOnlyFailure(3, 3)
+      : [0, 3, 5].flatMap((night) => loseOnlyFailure(night, night))
   const numRuns = examples.length + Number(process.env.FUZZ_RUNS ?? 60)
   await fc.assert(check, { examples, seed: 163, numRuns })
   expect(Math.min(seen.red, seen.green)).toBeGreaterThan(3)

@@ -246,9 +246,11 @@ test('with the red night lost, the report is red', async () => {
 
 test('the job for GitLab, which keeps its artifacts, reports the same quarter', async () => {
   Object.assign(api, { runs: quarter, retentionDays: 400 })
-  onTestFinished(() => void Object.assign(api, { retentionDays: 90 }))
-  await user.shell('git clean -qfdx; vault-drill init --ci gitlab')
-  const jobs = parse(readFileSync(join(user.project, CI_FILES.gitlab), 'utf8'))
+  onTestFinished(() => void Object.assign(api, { retentionDays: 90, jobFile: undefined }))
+  await user.shell(`git clean -qfdx; vault-drill init --ci gitlab
+    sed -i 's/17 3 \\* \\* \\*/17 3 * * 4/' ${CI_FILES.gitlab}`)
+  api.jobFile = readFileSync(join(user.project, CI_FILES.gitlab), 'utf8')
+  const jobs = parse(api.jobFile)
   const script = ['records', 'report'].flatMap((name) => jobs[`vault-drill-${name}`].script)
   const DRILL_SIGNING_KEY = readFileSync(join(home, 'key'), 'utf8')
   const own = { CI_PROJECT_PATH: 'acme/dr', DRILL_REPORT: '1', DRILL_RECORDS: records }

@@ -30,7 +30,7 @@ const KEY_PLACES: Readonly<Record<CiSystem, string>> = {
   gitlab: `Store the private key as the protected variable DRILL_SIGNING_KEY, for the environments vault-drill-*.`,
 }
 
-const FOR_GITLAB = `Include ${CI_FILES.gitlab} in .gitlab-ci.yml, and add a pipeline schedule, such as "17 3 * * *". If your "stages" lack "test", change the job's stage. For the quarterly report, see the job vault-drill-report.`
+const FOR_GITLAB = `Include ${CI_FILES.gitlab} in .gitlab-ci.yml, and add a pipeline schedule "17 3 * * *" in UTC. For other times, also change SCHEDULE in the job. If your "stages" lack "test", change the job's stage. For the quarterly report, see the job vault-drill-report.`
 
 /** How a job can read the real backups: with a role of AWS, or on a runner of the team. */
 const ACCESS = {
