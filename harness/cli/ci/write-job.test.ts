@@ -5,18 +5,18 @@ import { CHECKOUT } from '../../../tests/support/checkout.ts'
 import { newFolder } from '../../../tests/support/new-folder.ts'
 import { OBJECTIVES, type Settings, writeProject } from '../../../tests/support/write-quarter.ts'
 import { loadProject } from '../../project/project.ts'
-import { CI_FILES, type CiSystem, renderCiJob } from './write-job.ts'
+import { CI_FILES, type CiSystem, fillCiJob, planCiJob } from './write-job.ts'
 
 const INSTALL = '      - name: Install vault-drill\n'
 const PACK = `      - name: Pack the checkout
         run: npm ci --ignore-scripts && npm pack
 `
 
-function render(system: CiSystem, folder: string, shards = 1): Promise<string> {
+async function render(system: CiSystem, folder: string, shards = 1): Promise<string> {
   const before = process.cwd()
   onTestFinished(() => process.chdir(before))
   process.chdir(folder)
-  return renderCiJob(system, loadProject('.'), shards)
+  return fillCiJob(system, await planCiJob(loadProject('.'), shards))
 }
 
 test('our nightly workflow is that of init --ci, and each of its jobs first packs the checkout', async () => {
@@ -76,3 +76,24 @@ test.for(['github', 'gitlab'] as const)(
     ])
   },
 )
+
+const requiring = (requirement: object): Settings => ({
+  clusters: { staging: { address: 'https://secrets:8443', path: 'apps/drill' } },
+  requirements: 'plan.yaml',
+  files: { 'plan.yaml': JSON.stringify([{ title: 'a', source: 'DR 1', ...requirement }]) },
+})
+
+test.for<[string, Settings, jobs: readonly string[]]>([
+  ['a location', { backups: { location: 'gs://acme/' } }, ['backups', 'records']],
+  ['a required snapshot test', requiring({ scenarios: ['snapshot-test'] }), ['records']],
+  ['a required watch', requiring({ on: 'staging', scenarios: ['watch:restore'] }), ['records']],
+  ['only required drills', requiring({ scenarios: ['leader-crash'] }), []],
+])('the jobs that fetch what the report of a project with %s needs', async ([, settings, jobs]) => {
+  const planned = await planCiJob(loadProject(writeProject(newFolder(), settings)))
+  const github = parse(fillCiJob('github', planned)).jobs
+  const gitlab = parse(fillCiJob('gitlab', planned))
+  for (const file of [github, gitlab])
+    expect(Object.keys(file).flatMap((name) => /backups|records/.exec(name) ?? [])).toEqual(jobs)
+  for (const { needs = [] } of [github.report, gitlab['vault-drill-report']])
+    expect(needs).toHaveLength(jobs.includes('records') ? 1 : 0)
+})

@@ -1,6 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative } from 'node:path'
 import { readCatalogue, select } from '../../drill/plan/catalogue.ts'
+import type { Demand } from '../../evidence/demands.ts'
+import { getSandbox } from '../../evidence/duties.ts'
 import { readPolicy } from '../../evidence/policy.ts'
 import { runGit } from '../../lib/code-version.ts'
 import { readPackageVersion } from '../../lib/package-version.ts'
@@ -32,15 +34,27 @@ const KEY_PLACES: Readonly<Record<CiSystem, string>> = {
 
 const FOR_GITLAB = `Include ${CI_FILES.gitlab} in .gitlab-ci.yml, and add a pipeline schedule "17 3 * * *" in UTC. For other times, also change SCHEDULE in the job. If your "stages" lack "test", change the job's stage. For the quarterly report, see the job vault-drill-report.`
 
-/** How a job can read the real backups: with a role of AWS, or on a runner of the team. */
+/** How a job can read the real backups, or signed records: with a role of AWS, or on a runner of the team. */
 const ACCESS = {
   aws: 'DRILL_BACKUPS_ROLE to an IAM role',
   runner: 'DRILL_BACKUPS_RUNNER to the label of a runner',
 }
 
-function chooseAccess({ backups, hasKey }: Project): keyof typeof ACCESS | undefined {
-  if (!hasKey(['backups', 'location'])) return undefined
-  return detectStore(backups.location) === 's3' && !backups.endpoint ? 'aws' : 'runner'
+type Access = keyof typeof ACCESS
+
+/** The jobs that run no drill: `backups` measures the RPO, and `records` fetches the runs of others. */
+type Readers = { readonly backups?: Access | undefined; readonly records?: Access | undefined }
+
+function chooseReaders({ backups, hasKey }: Project, demands: readonly Demand[]): Readers {
+  if (hasKey(['backups', 'location'])) {
+    const access = detectStore(backups.location) === 's3' && !backups.endpoint ? 'aws' : 'runner'
+    return { backups: access, records: access }
+  }
+  // A requirement may ask for a snapshot test or a watch. A runner can read any kind of store.
+  const needsRecords = demands.some(
+    ({ proofs }) => proofs.length > 0 && !proofs.some((proof) => getSandbox(proof)),
+  )
+  return needsRecords ? { records: 'runner' } : {}
 }
 
 /**
@@ -64,52 +78,52 @@ export async function writeCiJob(system: CiSystem, project: Project, shards = 1)
   }
   const path = join(root, CI_FILES[system])
   if (existsSync(path)) throw new WrongInput(`${path} exists already. Edit it, or move it away`)
-  const job = await renderCiJob(system, project, shards)
+  const job = await planCiJob(project, shards)
   mkdirSync(dirname(path), { recursive: true })
-  writeFileSync(path, job)
-  const access = chooseAccess(project)
+  writeFileSync(path, fillCiJob(system, job))
+  const { backups, records } = job
   const steps = [
     `Commit the job and the project, with ${namePackage()} beside ${project.file}. Or set PACKAGE in the job to its URL.`,
     `Create a key with "ssh-keygen -t ed25519 -N '' -f ~/drill-key", and set SIGNER in the job. List its address and the public key in allowed_signers, beside ${project.file}.`,
     KEY_PLACES[system],
     system === 'gitlab' && FOR_GITLAB,
-    access &&
-      `Set the variable ${ACCESS[access]} that can only read the backups, and DRILL_RECORDS to where your scheduled snapshot test stores its records. See docs/guides/ci.md.`,
+    records &&
+      `Set the variable ${ACCESS[records]} that can only read ${backups ? 'the backups and ' : ''}the signed records of your snapshot tests and watches, and DRILL_RECORDS to the place of those records. See docs/guides/ci.md.`,
   ].filter(Boolean)
   return [`Wrote ${path}. To finish:`, ...steps.map((text, i) => `  ${i + 1}. ${text}`)].join('\n')
 }
 
 /**
- * Returns the text of the job for a project in the current folder, with the drills that its audit
- * report needs.
+ * Plans the job for a project in the current folder, with the drills that its audit report needs.
  * @throws {WrongInput} if the audit policy is invalid
  */
-export async function renderCiJob(system: CiSystem, project: Project, shards = 1): Promise<string> {
+export async function planCiJob(project: Project, shards = 1): Promise<CiJob> {
   const target = project.targets.kubernetes.values ? 'kubernetes' : 'docker'
   const folder = runGit('.', 'rev-parse', '--show-prefix') ?? ''
   const { demands, forStandards } = await readPolicy(project, PLANNERS)
   const catalogue = await readCatalogue([], project, getTarget(target))
   const scenarios = select(catalogue, { names: [], suite: 'nightly' })
   const jobs = planAdditions([...demands, ...forStandards], { target, scenarios })
-  return fillCiJob(system, { folder, jobs, shards, backups: chooseAccess(project) })
+  return { folder, jobs, shards, ...chooseReaders(project, demands) }
 }
 
-type CiJob = {
+type CiJob = Readers & {
   /** The project's folder in the repository, with a final slash, or an empty string. */
   readonly folder: string
   readonly jobs: readonly Additions[]
   readonly shards: number
-  /** Unset if the project names no backups. */
-  readonly backups?: keyof typeof ACCESS | undefined
 }
 
 /** Fills the template of a CI system. */
-export function fillCiJob(system: CiSystem, { folder, jobs, shards, backups }: CiJob): string {
+export function fillCiJob(
+  system: CiSystem,
+  { folder, jobs, shards, backups, records }: CiJob,
+): string {
   const fixed = { signingEnvironment: SIGNING_ENVIRONMENT, checkShard: CHECK_SHARD }
   const paths = { project: `./${folder}`, package: `./${folder}${namePackage()}` }
   // GitHub's expressions use Liquid's usual delimiters.
   const delimiters = { outputDelimiterLeft: '<%=', outputDelimiterRight: '%>' }
-  const values = { ...fixed, ...paths, jobs, shards, backups }
+  const values = { ...fixed, ...paths, jobs, shards, backups, records }
   const fill = createRenderer('shell in YAML', values, delimiters)
   return fill(readFileSync(join(import.meta.dirname, `${system}.liquid`), 'utf8'))
 }
