@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname } from 'node:path'
 import { readActionFile } from '../evidence/action-file.ts'
 import { writeArchive } from '../evidence/archive.ts'
 import { type Audit, buildAudit } from '../evidence/audit.ts'
@@ -16,6 +16,7 @@ import { count } from '../lib/count.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { ACTION_FILE, SIGNERS_FILE } from '../project/file-names.ts'
+import { locateBeside } from '../project/find-project.ts'
 import { loadProject, type Project } from '../project/project.ts'
 import { draftEntry } from '../report/action-entry.ts'
 import { listRunFolders } from '../report/history.ts'
@@ -39,7 +40,7 @@ export async function writeAuditReport(options: Runs & Readonly<Output>): Promis
   const period = readPeriod(options)
   const project = loadProject(options.project)
   const [ownSigners, actionFile] = [SIGNERS_FILE, ACTION_FILE].map((name) =>
-    join(dirname(project.file ?? '.'), name),
+    locateBeside(project.file, name),
   ) as [string, string]
   const signers = options.signers ?? (existsSync(ownSigners) ? requireSigners(ownSigners) : '')
   const noSigners = `List the public key of each signer in ${ownSigners}, or name such a list with --signers.`

@@ -3,7 +3,7 @@ import { findPackageJSON } from 'node:module'
 import { dirname, join } from 'node:path'
 import { readCatalogue, select } from '../drill/plan/catalogue.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { PROJECT_FILE } from '../project/project.ts'
+import { PROJECT_FILE } from '../project/file-names.ts'
 import { print } from './print.ts'
 
 const FOLDER = 'scenarios'

@@ -18,6 +18,7 @@ import { readFile, readUserText, scanUserFile } from '../lib/read-file.ts'
 import { replaceUserText } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { parseYaml, readYamlValues } from '../lib/yaml.ts'
+import { PROJECT_FILE } from '../project/file-names.ts'
 import {
   formatProjectFile,
   type ImpliedSetting,
@@ -25,7 +26,7 @@ import {
   REQUIRED_KEYS,
   whyInvalid,
 } from '../project/init.ts'
-import { findContradictions, loadProject, PROJECT_FILE, type Project } from '../project/project.ts'
+import { findContradictions, loadProject, type Project } from '../project/project.ts'
 import { readConfigFile } from '../project/user-config.ts'
 import { provideRunbook } from '../runbook/built-in.ts'
 import { resolveRunbook } from '../runbook/user-runbook.ts'

@@ -14,14 +14,12 @@ import {
 } from '../spec/site-names.ts'
 import { DEFAULT_SOURCE } from '../verdict/record/objectives.ts'
 import { listProjectApplications } from './applications.ts'
+import { findProjectFile, fromHere } from './find-project.ts'
 import { detectStore } from './location.ts'
 import { resolveNetwork } from './network.ts'
-import { requireOwnProject } from './ownership.ts'
 import { ProjectFile, SANDBOXES } from './schema.ts'
 import { resolveSitePaths } from './site-paths.ts'
 import { type KeyPath, readYamlFile, type YamlKeys } from './yaml-file.ts'
-
-export const PROJECT_FILE = 'vault-drill.yaml'
 
 /**
  * The user's system and objectives. Durations are in milliseconds, and paths are relative to the
@@ -70,25 +68,9 @@ export const isExample = ({ file }: Project): boolean =>
  * @throws {WrongInput} with file, line, key and reason, or if the search finds another user's file
  */
 export function loadProject(named?: string): Project {
-  if (named === undefined) {
-    const found = listProjectCandidates(resolve('.')).find(existsSync)
-    if (found === undefined) return DEFAULT_PROJECT
-    requireOwnProject(found)
-    return readProject(fromHere(found))
-  }
-  const isFolder = statSync(named, { throwIfNoEntry: false })?.isDirectory()
-  const file = isFolder ? join(named, PROJECT_FILE) : named
-  if (!existsSync(file))
-    throw new WrongInput(`there is no project file ${file}; "vault-drill init" writes one`)
-  return readProject(file)
+  const file = findProjectFile(named)
+  return file === undefined ? DEFAULT_PROJECT : readProject(file)
 }
-
-const listProjectCandidates = (folder: string): readonly string[] => [
-  join(folder, PROJECT_FILE),
-  ...(dirname(folder) === folder ? [] : listProjectCandidates(dirname(folder))),
-]
-
-const fromHere = (path: string): string => relative('.', path) || '.'
 
 /** Reads a project file, and makes its paths relative to the working directory. */
 function readProject(file: string): Project {
