@@ -17,7 +17,7 @@ import { describeLimitation, isMinorReplacement, isSetup } from '../verdict/cave
 import { DEFAULT_SOURCE } from '../verdict/record/objectives.ts'
 import { describePerson, hashChecksumFile } from '../verdict/record/signature.ts'
 import { isDone } from './action-fields.ts'
-import { type Audit, summarizeAudit } from './audit.ts'
+import { type Audit, describeBegunEntries, explainOpen, summarizeAudit } from './audit.ts'
 import { type Finding, summarizeFinding } from './corrective-actions.ts'
 import { countsAsEvidence } from './drills.ts'
 import { describeCommit, type Entry } from './entries.ts'
@@ -102,12 +102,14 @@ ${renderPart('Requirements that no drill tests', ['Requirement', 'Source', 'Reas
 ${renderPart(
   'Findings',
   ['Date', ...ACTION_COLUMNS, 'Status'],
-  findings.map((each) => tabulateFinding(each, link)),
+  findings.map((each) => tabulateFinding(each, link, audit)),
+  'findings',
 )}
 ${renderPart(
   'Runs that could not be collected',
   ['Date', 'Gap', ...ACTION_COLUMNS.slice(1), 'Status'],
   gaps.map(tabulateGap),
+  'gaps',
 )}
 ${renderPart(
   'Standards',
@@ -223,11 +225,13 @@ footer { break-before: avoid }
 @media screen and (max-width: 40rem) { table { display: block; overflow-x: auto } body td { padding-right: 0.5rem } }
 @media print { .audit td { font-size: 0.8125rem; line-height: 1.3 } .audit small { font-size: 0.75rem } .sign-off { break-after: page } body h2 { break-after: avoid; margin-top: 1.5rem } body :is(td, th) { padding-right: 0.75rem } }</style>`
 
-const renderPart = (title: string, ...[columns, rows]: Parameters<typeof renderTable>) =>
-  rows.length > 0 && html`<h2>${title}</h2>${renderTable(columns, rows)}`
+type Table = Parameters<typeof renderTable>
+
+const renderPart = (title: string, columns: Table[0], rows: Table[1], id?: Row['table']) =>
+  rows.length > 0 && html`<h2${id && html` id="${id}"`}>${title}</h2>${renderTable(columns, rows)}`
 
 function tabulateRow(row: Row, link: Link) {
-  const { title, demand, status, sentences, evidence } = row
+  const { title, demand, status, evidence } = row
   const source =
     demand?.source === DEFAULT_SOURCE ? '' : demand?.source?.replace(/^\S*\.ya?ml$/, '')
   const terms = [
@@ -238,17 +242,22 @@ function tabulateRow(row: Row, link: Link) {
   return [
     html`<b>${title}</b><small>${terms.filter(Boolean).join(' · ')}</small>`,
     html`<b class="${status === 'met' ? 'met' : 'missed'}">${status}</b>`,
-    status === 'not met' && demand && evidence[0]
-      ? renderFailure(sentences, evidence[0], link)
-      : sentences.map((text, i) =>
-          i > 0 && status === 'met' ? html`<small>${text}</small>` : html`<div>${text}</div>`,
-        ),
+    renderResult(row, link),
     describeAttempts(row).map((text) => html`<div>${text}</div>`),
     evidence.map(
       ({ drill, scenario }) =>
         html`${link(drill)}<small>${scenario.plan.name}: ${describeOrigin(scenario)}</small>`,
     ),
   ]
+}
+
+function renderResult({ demand, status, sentences, evidence, table }: Row, link: Link) {
+  if (table) return html`${sentences[0]} <a href="#${table}">All ${table}</a>`
+  if (status === 'not met' && demand && evidence[0])
+    return renderFailure(sentences, evidence[0], link)
+  return sentences.map((text, i) =>
+    i > 0 && status === 'met' ? html`<small>${text}</small>` : html`<div>${text}</div>`,
+  )
 }
 
 /** Shows the first sentence of a failure. An unsigned run gets no report, so its details are folded. */
@@ -267,12 +276,12 @@ const CLOSED_WITH = {
   entry: 'by its entry, without a new run',
 }
 
-function tabulateFinding(finding: Finding<VerifiedRun>, link: Link) {
+function tabulateFinding(finding: Finding<VerifiedRun>, link: Link, audit: Audit) {
   const { drill, drills, failed, closedBy, closedWith, entries } = finding
   const status =
     closedBy && closedWith
       ? html`<b class="met">closed</b> ${CLOSED_WITH[closedWith]} ${closedWith !== 'entry' && link(closedBy)}`
-      : html`<b class="inconclusive">open</b>`
+      : renderOpen(finding, audit)
   const [scenario] = drill.run.scenarios.filter((each) => failed.includes(each))
   const sentences = [toSentence(summarizeFinding(finding)), toSentence(finding.failure)]
   const isReviewed = finding.action !== '' || entries.length === 0
@@ -283,6 +292,16 @@ function tabulateFinding(finding: Finding<VerifiedRun>, link: Link) {
     ...stack([...reviewed, ...entries.map(tabulateEntry)]),
     status,
   ]
+}
+
+/** A later review names a finding by its ID. */
+function renderOpen(finding: Finding<VerifiedRun>, { period, context }: Audit): Html {
+  const why = explainOpen(finding, period) ?? 'Not yet due'
+  const notes = [
+    finding.id === '' || why.includes(finding.id) ? why : `${why} (ID ${finding.id})`,
+    ...describeBegunEntries(finding, context.entries),
+  ]
+  return html`<b class="inconclusive">open</b>${notes.map((note) => html`<small>${toSentence(note)}</small>`)}`
 }
 
 /** Returns the cells of the action, the owner and the due date. */

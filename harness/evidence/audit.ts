@@ -164,38 +164,44 @@ function isOfRow({ general, proofs }: Demand, run: Sample['scenario'], policy: P
   return isListed && listDisasters(run).some(({ kind }) => kind === GENERAL[general.key].disaster)
 }
 
-/** A failure must be closed. Any other finding may stay open until its due date. */
 function judgeFindings(
   findings: readonly Finding<VerifiedRun>[],
   entries: readonly Entry[],
-  { until }: Period,
+  period: Period,
 ): Row {
   const open = findings.filter(({ closedBy }) => closedBy === undefined)
   const problems = open.flatMap((finding) => {
-    const { failed, id, hasPassed } = finding
-    const failure = summarizeFinding(finding)
-    if (hasPassed) {
-      const runs = listUnexplained(finding).map(({ run }) => run.file.id)
-      const more = runs.length > 1 ? ` and ${runs.length - 1} more` : ''
-      return `Passed again, but neither ${ACTION_FILE} nor a signed review explains the run ${runs[0]}${more} (ID ${id}): ${failure}`
-    }
-    if (failed.some(isFailure)) return `Not corrected: ${failure}`
-    const dues = [finding, ...finding.entries].map(({ due }) => readDueDay(due) ?? '')
-    if (dues.some((day) => day >= until)) return []
-    const isUnclear = finding.due !== '' && dues[0] === ''
-    return `${isUnclear ? `The due date “${finding.due}” is unclear` : 'Overdue, or without a due date'}: ${failure}`
+    const why = explainOpen(finding, period)
+    return why ? `${why}: ${summarizeFinding(finding)}` : []
   })
-  const isOfOpenRun = ({ runs }: Entry) =>
-    open.flatMap(listUnexplained).some(({ run }) => runs.includes(run.file.id))
-  problems.push(
-    ...entries.filter((each) => !isComplete(each) && isOfOpenRun(each)).map(describeIncomplete),
-  )
+  problems.push(...new Set(open.flatMap((finding) => describeBegunEntries(finding, entries))))
   const summary = `Findings: ${findings.length - open.length} closed, ${open.length} open and not yet due.`
-  return buildRow(
-    'Failures are corrected',
-    problems,
-    findings.length > 0 ? summary : 'There is no finding.',
-  )
+  const otherwise = findings.length > 0 ? summary : 'There is no finding.'
+  const row = buildRow('Failures are corrected', problems, otherwise)
+  return findings.length > 0 ? { ...row, table: 'findings' } : row
+}
+
+/** Says why an open finding misses its row. A failure does, and any other finding after its due date. */
+export function explainOpen(finding: Finding<VerifiedRun>, { until }: Period): string | undefined {
+  const { failed, id, hasPassed } = finding
+  if (hasPassed) {
+    const runs = listUnexplained(finding).map(({ run }) => run.file.id)
+    const more = runs.length > 1 ? ` and ${runs.length - 1} more` : ''
+    return `Passed again, but neither ${ACTION_FILE} nor a signed review explains the run ${runs[0]}${more} (ID ${id})`
+  }
+  if (failed.some(isFailure)) return 'Not corrected'
+  const dues = [finding, ...finding.entries].map(({ due }) => readDueDay(due) ?? '')
+  if (dues.some((day) => day >= until)) return undefined
+  const isUnclear = finding.due !== '' && dues[0] === ''
+  return isUnclear ? `The due date “${finding.due}” is unclear` : 'Overdue, or without a due date'
+}
+
+/** Describes each entry that names an unexplained run of a finding, and is not filled in. */
+export function describeBegunEntries(finding: Finding<VerifiedRun>, entries: readonly Entry[]) {
+  const ids = listUnexplained(finding).map(({ run }) => run.file.id)
+  return entries
+    .filter((entry) => !isComplete(entry) && ids.some((id) => entry.runs.includes(id)))
+    .map(describeIncomplete)
 }
 
 /** An incomplete run may hide a failure, until a later run counts. */

@@ -71,14 +71,16 @@ export function judgeGaps(
   if (collections.length === 0) return []
   const open = gaps.filter(({ isOpen }) => isOpen)
   const more = open.length - MAX_DESCRIBED
+  const uncollected = collections.flatMap((each) => findUncollected(each, period, hasEnded))
   const problems = [
-    ...collections.flatMap((each) => findUncollected(each, period, hasEnded)),
+    ...uncollected,
     ...open.slice(0, MAX_DESCRIBED).map(describeOpenGap),
     ...(more > 0 ? [`${count(more, 'later gap')} may hide a failure too`] : []),
   ]
   const sources = collections.map(({ source }) => source).join(' and ')
   const row = buildRow('Nights are accounted for', problems, `No run of ${sources} is missing.`)
-  return [problems[0] || !gaps[0] ? row : { ...row, sentences: [summarizeGaps(gaps)] }]
+  if (uncollected[0] || !gaps[0]) return [row]
+  return [{ ...row, table: 'gaps', sentences: open[0] ? row.sentences : [summarizeGaps(gaps)] }]
 }
 
 /** A collection ends 12 hours before it was made. Until the period has ended, its last night may be yet to come. */

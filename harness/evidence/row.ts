@@ -17,6 +17,8 @@ export type Row = {
   readonly status: 'met' | 'not met' | 'not measured' | 'system changed' | 'overdue'
   /** Why the row is not met, and what was measured and assumed. */
   readonly sentences: readonly string[]
+  /** The table of the page that has all that `sentences` say. */
+  readonly table?: 'findings' | 'gaps'
   /** The runs from which the numbers come. */
   readonly evidence: readonly Sample[]
   /** The time that the sentences describe. */
