@@ -3,8 +3,11 @@ import { basename, join, resolve } from 'node:path'
 import chalk from 'chalk'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { z } from 'zod'
+import { readEntriesForReview } from '../evidence/action-file.ts'
 import { isArchive, verifyArchive } from '../evidence/archive.ts'
+import { draftActions } from '../evidence/corrective-actions.ts'
 import { countsAsEvidence, PACKED_RUN } from '../evidence/drills.ts'
+import { describeIncomplete, findEntry } from '../evidence/entries.ts'
 import { writeRunPage } from '../evidence/pages.ts'
 import { REVIEW, type Review } from '../evidence/review.ts'
 import { type Fields, LABELS } from '../evidence/review-form.ts'
@@ -54,6 +57,7 @@ export function evidenceCommand(): Command {
         .default('operator'),
     )
     .option('--operator <person>', 'who ran the drill: "Ada Lovelace <ada@example.com>"')
+    .addOption(PROJECT)
     .action(sign)
   evidence
     .command('verify')
@@ -94,39 +98,55 @@ export function evidenceCommand(): Command {
   return evidence
 }
 
-type SignOptions = { readonly key?: string; readonly as: Role; readonly operator?: string }
+type SignOptions = {
+  readonly key?: string
+  readonly as: Role
+  readonly operator?: string
+  readonly project?: string
+}
 
-async function sign(folder: string, { key, as: role, operator }: SignOptions): Promise<void> {
+async function sign(folder: string, options: SignOptions): Promise<void> {
+  const { key, as: role, operator } = options
   if (isArchive(folder)) {
     throw new WrongInput(
       `${folder} is not the folder of a run. Signatures cannot be added to an archive; approve each run before you create the archive`,
     )
   }
+  const entries = readEntriesForReview(options.project)
   if (key === undefined) {
-    await prepareEvidence(folder, KINDS, operator)
+    await prepareEvidence(folder, KINDS, operator, entries)
     print(`Fill in ${join(folder, REVIEW)}. Then sign with --key.`)
     return
   }
-  const signer = { key, role, name: operator }
+  const signer = { key, role, name: operator, entries }
   const { hash, run, review, revisions } = await signRun(folder, KINDS, signer)
-  print(...describeReview(review))
+  const entry = findEntry(entries, run.file.id)
+  print(...describeReview(review, entry ? draftActions(run) : []))
+  if (entry) print(`${entry.place} explains this run.`)
   print(`${chalk.green('✓')} signed as ${role}; the hash of SHA256SUMS is ${hash}`)
   print(...revisions.map(formatRevision))
   const { approver, actions } = review
   if (role === 'operator' && approver !== '') print(`· ${approver} has to sign --as approver`)
-  if (actions.some(({ action }) => action === ''))
-    printText(...renderTerminal(listEntrySections(run)))
+  if (entry || actions.every(({ action }) => action !== '')) return
+  const begun = entries.findLast(({ runs }) => runs.includes(run.file.id))
+  if (begun) print(`· ${describeIncomplete(begun)}`)
+  else printText(...renderTerminal(listEntrySections(run)))
 }
 
-/** Says what was read from a review, so that its author notices a misunderstanding. */
-function describeReview(review: Review): readonly string[] {
+/**
+ * Says what was read from a review, so that its author notices a misunderstanding.
+ * @param explained the findings that need no action in the review
+ */
+function describeReview(review: Review, explained: Review['actions']): readonly string[] {
   const fields = (Object.keys(LABELS) as (keyof Fields)[])
     .filter((key) => review[key] !== '' || key === 'approver')
     .map((key) => `${LABELS[key]}: ${review[key] || 'none'}`)
-  const rows = review.actions.flatMap(({ failure, action, owner, due }) => [
-    `Finding: ${failure}`,
-    `  action: ${action || 'none'}; owner: ${owner || 'none'}; due: ${due || 'none'}`,
-  ])
+  const rows = review.actions
+    .filter(({ id, action }) => action || !explained.some((each) => each.id === id))
+    .flatMap(({ failure, action, owner, due }) => [
+      `Finding: ${failure}`,
+      `  action: ${action || 'none'}; owner: ${owner || 'none'}; due: ${due || 'none'}`,
+    ])
   return [`${REVIEW} says:`, ...[...fields, ...rows].map((line) => `  ${line}`)]
 }
 

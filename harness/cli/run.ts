@@ -3,6 +3,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { DRILL } from '../drill/kind.ts'
 import { chooseParallelism } from '../drill/suite/clusters.ts'
 import { type PreparedRun, runAll } from '../drill/suite/run-all.ts'
+import { readEntriesForReview } from '../evidence/action-file.ts'
 import { prepareReview } from '../evidence/sign.ts'
 import { joinReason } from '../lib/sentence.ts'
 import { loadProject, type Project } from '../project/project.ts'
@@ -92,7 +93,8 @@ async function runInSandbox(
     throw adviseOnStorage(error, path, 'run --resume')
   })
   const run = await readRun(path, KINDS).catch(blameStorage)
-  if (options.operator !== undefined) await prepareReview(run, KINDS, options.operator)
+  if (options.operator !== undefined)
+    await prepareReview(run, KINDS, options.operator, readEntriesForReview(options.project))
   const report = await writeOwnReport(run, signal)
   const layout = { columns: process.stdout.columns, isVerbose: options.verbose }
   const advice = isFinding(run) && !process.env.CI ? [QUICK_ADVICE] : []

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
@@ -97,10 +98,19 @@ test.for<[string, readonly VerifiedRun[], readonly object[], says: RegExp]>([
 test('the page lists each run that a finding names, and links to the details of a failure', () => {
   const built = audit([first, second, pass], [entry([first, second])])
   const page = renderAuditPage(built, { locate: ({ file }) => file.id })
-  const [findings, runs] = page.split('<h2>Findings')[1]?.split('<h2>Runs') ?? []
+  const [findings, runs] = page.split('>Findings</h2>')[1]?.split('<h2>Runs') ?? []
   for (const { run } of [first, second, pass]) expect(runs).toContain(`<small>${run.file.id}`)
   expect(findings).toContain(`<a href="${first.run.file.id}#one">Details</a>`)
   expect(findings).toMatch(/The key was disabled.*in no known commit/)
+})
+
+test('the cell of the failures has one sentence, and the findings have the rest', async () => {
+  const built = audit([first, pass, await drill(4, false, 'two')], [entry([first], { owner: '' })])
+  const page = renderAuditPage(built, { locate: ({ file }) => file.id })
+  const [rows, findings] = page.split('<h2 id="findings">')
+  expect(rows).toMatch(/Passed again[^<]*<a href="#findings">/)
+  expect(rows).not.toMatch(/Not corrected|closes nothing/)
+  expect(findings).toMatch(/Passed again.*closes nothing.*Not corrected \(ID \w{8}\)/s)
 })
 
 test.for(['', '# No failure so far.\n'])('the file %j has no entry', (text) => {
@@ -130,6 +140,50 @@ test('the entry that the report prints closes nothing until it is filled in', as
   writeFileSync(join(project, 'corrective-actions.yaml'), printed)
   expect(await report()).toContain('only a placeholder in: cause, owner, due')
   expect(readFileSync(join(project, 'a.html'), 'utf8')).toContain('no list of allowed signers')
+})
+
+describe('evidence sign', () => {
+  const key = join(home, 'key')
+  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
+
+  /** Signs a failure, and then the pass of another scenario. `RUN` stands for the failure's ID. */
+  async function signBoth(entries: string) {
+    const project = newFolder()
+    const folders = [1, 2].map((day) => {
+      const started = `2026-07-0${day}T03:30:00.000Z`
+      return writeRun(project, [checkRecord(`day-${day}`, { holds: day === 2, started })])
+    })
+    writeFileSync(join(project, 'vault-drill.yaml'), '')
+    const text = entries.replace('RUN', basename(folders[0] as string))
+    writeFileSync(join(project, 'corrective-actions.yaml'), text)
+    const options = ['--project', project, '--key', key, '--operator', 'a@example.com']
+    let printed = ''
+    for (const folder of folders) {
+      const { status, stdout, stderr } = await callDrill(['evidence', 'sign', folder, ...options])
+      expect(status, stderr).toBe(0)
+      printed += stdout + stderr
+    }
+    const reviews = folders.map((folder) => readFileSync(join(folder, 'review.md'), 'utf8'))
+    return { printed, asks: reviews.map((review) => review.includes('| day-1: ')) }
+  }
+
+  test('does not ask for what an entry explains', async () => {
+    const { printed, asks } = await signBoth(JSON.stringify([entry(['RUN'])]))
+    expect(asks).toEqual([false, false])
+    expect(printed).toContain('corrective-actions.yaml:1 explains this run')
+    expect(printed).not.toMatch(/Finding:|- runs:/)
+  })
+
+  test.for([
+    ['- runs: [other]', /add this entry/],
+    ['- runs: [RUN]', /yaml:1 closes nothing/],
+    ['- run: [RUN]', /the audit report will refuse it.*yaml:1/s],
+  ] as const)('signs, and asks for a review beside %j', async ([text, says]) => {
+    expect(await signBoth(text)).toEqual({
+      printed: expect.stringMatching(says),
+      asks: [true, true],
+    })
+  })
 })
 
 test('--prune is refused without a list of signers', async () => {

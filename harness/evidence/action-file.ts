@@ -5,9 +5,11 @@ import { basename, dirname } from 'node:path'
 import { z } from 'zod'
 import { runGit } from '../lib/code-version.ts'
 import { readUserText } from '../lib/read-file.ts'
+import { say } from '../lib/say.ts'
 import { hasCredential } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { ACTION_FILE } from '../project/file-names.ts'
+import { findProjectFile, locateBeside } from '../project/find-project.ts'
 import { readYamlFile } from '../project/yaml-file.ts'
 import { DUE_FORMS, isDue, isPlaceholder } from './action-fields.ts'
 import type { Entry } from './entries.ts'
@@ -70,6 +72,23 @@ export function readActionFile(path: string): readonly Entry[] {
     const place = `${ACTION_FILE}:${line}`
     return { place, runs, differences, cause, action, owner, due, ...(commit && { commit }) }
   })
+}
+
+/**
+ * Reads the entries for a review. A mistake in their file is only reported, because it must not keep
+ * a night from being signed.
+ * @param project a project file or its folder, in place of the nearest one
+ * @throws {WrongInput} if `project` does not exist
+ */
+export function readEntriesForReview(project?: string): readonly Entry[] {
+  const named = project === undefined ? undefined : findProjectFile(project)
+  try {
+    return readActionFile(locateBeside(named ?? findProjectFile(), ACTION_FILE))
+  } catch (error) {
+    if (!(error instanceof WrongInput)) throw error
+    say(`${ACTION_FILE} is left out, and the audit report will refuse it: ${error.message}`)
+    return []
+  }
 }
 
 type Blamed = { readonly at: number; readonly commit: NonNullable<Entry['commit']> }

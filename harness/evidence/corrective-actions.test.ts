@@ -13,7 +13,7 @@ import type { EventBody } from '../verdict/record/record.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { showsFacts } from './clauses.ts'
 import { type CorrectiveAction, listFindings } from './corrective-actions.ts'
-import { REVIEW, readReview, writeReview } from './review.ts'
+import { REVIEW, readReview, withFailures, writeReview } from './review.ts'
 import { CLAUSES } from './standards.ts'
 import type { VerifiedRun } from './verify.ts'
 
@@ -165,7 +165,7 @@ describe('a corrective action', async () => {
       join(run.folder, REVIEW),
       '| Finding | Corrective action | Owner | Due date |\n|-|-|-|-|\n| An old phone list | | | |\n',
     )
-    writeReview(run, [])
+    writeReview(run, withFailures(run, []))
     expect(readReview(run).actions).toMatchObject([
       { failure: 'An old phone list' },
       { failure: expect.stringMatching(/^one/) },

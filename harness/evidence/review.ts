@@ -41,13 +41,13 @@ const MAX_MISTAKES = 20
 
 /**
  * Writes a `review.md` to fill in, unless the run has one.
- * @param earlier corrective actions that earlier drills have left open
+ * @param rows the findings that the form asks about
  * @param operator replaces the operator in the review. No other byte of it changes.
  * @throws {WrongInput} if the operator cannot be replaced
  */
-export function writeReview(run: Run, earlier: Actions, operator?: string): void {
+export function writeReview(run: Run, rows: Actions, operator?: string): void {
   const path = join(run.folder, REVIEW)
-  if (!existsSync(path)) replaceFile(path, draftReview(run, earlier))
+  if (!existsSync(path)) replaceFile(path, draftReview(run, rows))
   if (operator === undefined || readReview(run).operator === operator) return
   const bytes = readBytes(path, MAX_BYTES)
   const [text, line] = [bytes.toString(), `- Operator: ${operator}`]
@@ -61,20 +61,17 @@ export function writeReview(run: Run, earlier: Actions, operator?: string): void
 
 const OPERATOR = /(?<=^\uFEFF?)- Operator:.*/m
 
-const draftReview = (
-  run: Run,
-  earlier: Actions,
-): string => `# Review of ${escapeMarkdown(run.file.id)}
+const draftReview = (run: Run, rows: Actions): string => `# Review of ${escapeMarkdown(run.file.id)}
 
 ${INSTRUCTIONS}
 
 ${Object.values(LABELS)
   .map((line) => `- ${line}:\n`)
   .join('')}
-${formatRow(COLUMNS)}${formatRow(COLUMNS.map(() => '---'))}${withFailures(run, earlier).map(formatActionRow).join('')}`
+${formatRow(COLUMNS)}${formatRow(COLUMNS.map(() => '---'))}${rows.map(formatActionRow).join('')}`
 
 /** Adds a corrective action for each failure of the run that `rows` does not cover yet. */
-const withFailures = (run: Run, rows: Actions): Actions => [
+export const withFailures = (run: Run, rows: Actions): Actions => [
   ...rows,
   ...draftActions(run).filter(({ id }) => !rows.some((row) => row.id === id)),
 ]

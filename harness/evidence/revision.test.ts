@@ -12,7 +12,7 @@ import type { DrillRecord } from '../drill/record/plan.ts'
 import { RunFolder } from '../runner/run-folder.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { listFindings } from './corrective-actions.ts'
-import { writeReview } from './review.ts'
+import { withFailures, writeReview } from './review.ts'
 import { describeRevision } from './revision.ts'
 import { verifyRun } from './verify.ts'
 
@@ -112,7 +112,8 @@ test.each([
 test('a review still explains its failure when this version finds more objectives missed', async () => {
   const folder = writeOtherRun([check(false), () => ({ objectives: [] })])
   const judge = (record: DrillRecord) => ({ ...DRILL.judge(record), objectives: [] })
-  writeReview((await verifyRun(folder, [{ ...DRILL, judge }])).run, [])
+  const { run } = await verifyRun(folder, [{ ...DRILL, judge }])
+  writeReview(run, withFailures(run, []))
   const path = join(folder, 'review.md')
   writeFileSync(path, readFileSync(path, 'utf8').replace('| | | |', '| Repair it | Ada | done |'))
   const drill = await verifyRun(folder, KINDS)

@@ -15,18 +15,24 @@ import {
 } from '../verdict/record/signature.ts'
 import { listFindings } from './corrective-actions.ts'
 import { countsAsEvidence, readDrills } from './drills.ts'
-import { REVIEW, readReview, readReviewText, writeReview } from './review.ts'
+import { type Entry, findEntry } from './entries.ts'
+import { REVIEW, readReview, readReviewText, withFailures, writeReview } from './review.ts'
 import { listReviewSections } from './review-sections.ts'
 import { describeRevision } from './revision.ts'
 import { findWrongSigners, NO_EVIDENCE, type VerifiedRun, verifyRun } from './verify.ts'
 
 /**
- * Writes a `review.md` to fill in, unless the run has one. The draft includes the corrective
- * actions that earlier signed drills in the same folder have left open.
+ * Writes a `review.md` to fill in, unless the run has one. The draft has the failures of the run, and
+ * what earlier signed drills in the same folder have left open, except what `entries` explain.
  * @param operator replaces the operator in the review
  * @throws {WrongInput} when the operator has no address
  */
-export async function prepareReview(run: Run, kinds: readonly RunKind[], operator?: string) {
+export async function prepareReview(
+  run: Run,
+  kinds: readonly RunKind[],
+  operator?: string,
+  entries: readonly Entry[] = [],
+) {
   if (operator !== undefined) requireEmail(operator)
   const signed = existsSync(join(run.folder, REVIEW))
     ? []
@@ -35,8 +41,11 @@ export async function prepareReview(run: Run, kinds: readonly RunKind[], operato
     (each) => countsAsEvidence(each) && each.run.file.started < run.file.started,
   )
   const own = { run, review: { actions: [] }, isSigned: true }
-  const open = listFindings([...earlier, own]).filter(({ closedBy }) => !closedBy)
-  writeReview(run, open, operator)
+  const isExplained = ({ run }: { readonly run: Run }) => findEntry(entries, run.file.id)
+  const open = listFindings([...earlier, own], entries)
+    .filter(({ closedBy }) => !closedBy)
+    .filter((each) => each.action || !each.entries[0] || !each.drills.every(isExplained))
+  writeReview(run, isExplained(own) ? open : withFailures(run, open), operator)
 }
 
 /**
@@ -49,6 +58,7 @@ export async function prepareEvidence(
   folder: string,
   kinds: readonly RunKind[],
   operator?: string,
+  entries?: readonly Entry[],
 ) {
   if (isSigned(folder)) {
     throw new WrongInput(
@@ -64,7 +74,7 @@ export async function prepareEvidence(
     .map((each) => `${describeRevision(each)}; sign it with the version that made it`)
   refuse(folder, [...run.problems.map(({ text }) => text), ...revised, ...merge])
   refuse(folder, verified.review.mistakes)
-  await prepareReview(run, kinds, operator)
+  await prepareReview(run, kinds, operator, entries)
   refuse(folder, await findLeaks(run))
   return verified
 }
@@ -92,6 +102,8 @@ type Signer = {
   readonly key: string
   readonly role: Role
   readonly name?: string | undefined
+  /** The review does not ask for what these explain. */
+  readonly entries?: readonly Entry[]
 }
 
 /**
@@ -101,11 +113,11 @@ type Signer = {
 export async function signRun(
   folder: string,
   kinds: readonly RunKind[],
-  { key, role, name }: Signer,
+  { key, role, name, entries }: Signer,
 ): Promise<{ readonly hash: string } & Pick<VerifiedRun, 'run' | 'review' | 'revisions'>> {
   const { run, revisions } =
     role === 'operator'
-      ? await prepareEvidence(folder, kinds, name)
+      ? await prepareEvidence(folder, kinds, name, entries)
       : await prepareApproval(folder, kinds)
   const review = readReview(run)
   // The approver may sign an incomplete run, because it is incomplete without that signature.
