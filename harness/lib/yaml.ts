@@ -61,6 +61,14 @@ export class DamagedYaml extends YAMLParseError {
   }
 }
 
+const CAUSES = [
+  [/^(<{7}|={7}|>{7})( |$)/, 'this line marks a conflict of Git; resolve the conflict'],
+  [
+    /^ *(- )?[\w-]+: +([@`%]|\w[^#]*:( |$))/,
+    'a text that has ": ", or begins with @, ` or %, needs quotes',
+  ],
+] as const
+
 /** Replaces an error whose line shows a cause that the library's message may not name. */
 function nameCause(error: YAMLError, text: string, lines: LineCounter): YAMLError {
   const [at] = error.pos
@@ -74,6 +82,8 @@ function nameCause(error: YAMLError, text: string, lines: LineCounter): YAMLErro
       : new YAMLParseError(error.pos, error.code, message)
   }
   if (space !== undefined) return refuseSpace(at, space)
+  const [, message] = CAUSES.find(([pattern]) => pattern.test(line)) ?? []
+  if (message) return new YAMLParseError(error.pos, error.code, message)
   if (!line.startsWith('```')) return error
   return new DamagedYaml(
     at,
