@@ -7,7 +7,7 @@ const UNDECIDED =
 /** Without the punctuation, these words also begin a true cause. */
 const LABEL = /^\W*(to.do|placeholder)\s*[-:,(–—]/i
 const EMPTY_WORD =
-  /^(to do|placeholder( text)?|n a|t b [acd]|none|nil|null|unknown|pending|later|open|some(one|body)|nobody|x+|yyyy mm dd|cause|action|owner|name|)$/
+  /^(to do|placeholder( text)?|n a|t b [acd]|none|nil|null|unknown|pending|later|open|some(one|body)|nobody|x+|yyyy mm dd|what went wrong and what you have changed|cause|action|owner|name|)$/
 
 /** Whether a text says nothing: it is empty, or stands for a text that is yet to be written. */
 export function isPlaceholder(text: string): boolean {

@@ -80,6 +80,7 @@ test.for<[string, readonly VerifiedRun[], readonly object[], says: RegExp]>([
     { cause: 'To do: ask' },
     { cause: 'Placeholder' },
     { cause: ' ' },
+    { cause: 'what went wrong, and what you have changed' },
     { owner: 'n/a' },
     { owner: '<name>' },
     { owner: null },
@@ -123,10 +124,26 @@ test.for([
   ['- cause: A full disk', ':1: [0]: name the runs'],
   ['- runs: [reports/a]', 'without a folder'],
   ['- runs: [a b]', 'Separate IDs by commas'],
+  ['- runs: [a]\n  owner: [Ada, Grace]', ':2: [0].owner: expected a text'],
+  ['- runs: [a]\n  cause: Step 7: no wait', ':2: a text that has ": "'],
+  ['- runs: [a]\n  owner: @ada', 'needs quotes'],
+  ['- runs: [a]\n  cause: See\n    issue #42, a slow node', ':3: YAML drops the text'],
+  ['- runs: [a]\n  cause: #42 was open', ':2: YAML drops the text'],
+  ['<<<<<<< HEAD\n- runs: [a]\n=======\n', ':1: this line marks a conflict of Git'],
   ['runs: [a]', 'begin each entry with "- runs:"'],
   ['- runs: [a]\n  cause: s.Q7dRk2VbN8xTfW3mLzY5cHjA', ':2: remove the secret'],
 ] as const)('the file %j is refused', ([text, says]) => {
   expect(() => read(text)).toThrow(says)
+})
+
+test.for(['"See #42"', '>\n    See #42', '"See #42" #a note'])('the cause %j is whole', (cause) => {
+  expect(read(`- runs: [a]\n  cause: ${cause}\n  due: done # a note`)[0]?.cause).toBe('See #42')
+})
+
+test('a file with the other extension is refused', () => {
+  const path = join(newFolder(), 'corrective-actions')
+  writeFileSync(`${path}.yml`, '')
+  expect(() => readActionFile(`${path}.yaml`)).toThrow('.yml is not read')
 })
 
 test('the entry that the report prints closes nothing until it is filled in', async () => {

@@ -319,7 +319,9 @@ const tabulateGap = (gap: Gap) => [
   formatDay(gap.day),
   html`${toSentence(`${gap.problem}; ${describeConclusion(gap)}`)}<small>ID ${gap.id}</small>`,
   ...(gap.entry ? tabulateEntry(gap.entry) : Array(3).fill('not stated')),
-  gap.isOpen ? html`<b class="inconclusive">open</b>` : html`<b>explained</b>`,
+  gap.isOpen
+    ? html`<b class="inconclusive">open</b>${gap.entry && html`<small>No later signed run has passed.</small>`}`
+    : html`<b>explained</b>`,
 ]
 
 function tabulateRun(drill: VerifiedRun, link: Link) {
