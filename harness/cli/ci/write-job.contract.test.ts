@@ -75,10 +75,14 @@ test('actionlint accepts the jobs for GitHub, and our own workflows', async () =
     using user = await writeJob('github', ['standby-loss', 'red'], shards)
     await shell(`${actionlint} ${CI_FILES.github}`, user.project)
     // Our own workflow has the jobs for a bucket of AWS.
-    await user.shell(`rm ${CI_FILES.github}; cd dr
-      echo 'objectives: { rto: 30min, rpo: 1h }\nbackups: { location: gs://acme/ }' > vault-drill.yaml
-      vault-drill init --ci github --shards ${shards}`)
-    await shell(`${actionlint} ${CI_FILES.github}`, user.project)
+    for (const key of ['backups: { location: gs://acme/ }', 'requirements: plan.yaml']) {
+      await user.shell(`rm ${CI_FILES.github}; cd dr
+        echo '- { title: a, source: DR 1, scenarios: [snapshot-test] }' > plan.yaml
+        echo 'objectives: { rto: 30min, rpo: 1h }\n${key}' > vault-drill.yaml
+        vault-drill init --ci github --shards ${shards}`)
+      await shell(`grep records: ${CI_FILES.github}`, user.project)
+      await shell(`${actionlint} ${CI_FILES.github}`, user.project)
+    }
   }
 })
 
