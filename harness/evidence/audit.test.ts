@@ -991,6 +991,14 @@ test.each([
   )
 })
 
+test('a required snapshot test asks for the location that the project does not name', async () => {
+  const tested = await drill('snapshot', '09-01', { backups: { location: 's3://acme/' } })
+  const rows = await audit([tested], requiring('scenarios: [snapshot-test]'))
+  expect(Object.values(rows)).toContainEqual(
+    expect.stringMatching(/^system changed: .*s3:..acme.*has no backups.location/),
+  )
+})
+
 describe('the newest real backup', async () => {
   const SAME = { product: 'vault', version: '2.0.1', voters: 3, seal: 'awskms' } as const
   const backup = (day: string, facts: ClusterFacts = {}, settings?: Settings) =>

@@ -31,7 +31,8 @@ export function judgeScenarioRow(demand: Demand, { samples, policy, period, gap 
       .map((proof) => ({ proof, changes: listChanges(sample.scenario, proof) }))
       .sort((a, b) => a.changes.length - b.changes.length)
     if (closest === undefined) return []
-    const { proof, changes } = closest
+    const { proof } = closest
+    const changes = closest.changes.map((each) => explainChange(each, policy))
     // An error of vault-drill is no attempt.
     const attempts = listAttempts(sample)
       .filter(({ scenario }) => scenario.entry.result !== 'error')
@@ -43,6 +44,14 @@ export function judgeScenarioRow(demand: Demand, { samples, policy, period, gap 
     return attempts.length > 0 ? { ...sample, series, changes, attempts } : []
   })
   return decideRow(demand, tested, period, explainAbsence(proofs[0]))
+}
+
+/** A project that names no backups has the sandbox's location, which would mean nothing to its team. */
+function explainChange(change: string, { backupLocation }: Policy): string {
+  const [, read] = /^the backup location was (.*) and is now /.exec(change) ?? []
+  return read && backupLocation === undefined
+    ? `it has read ${read}, but the project file has no backups.location`
+    : change
 }
 
 /** An override of the RTO or the RPO needs the team's procedure, as the general row does. */
