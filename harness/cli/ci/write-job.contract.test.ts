@@ -32,14 +32,18 @@ export default scenario('', {
   objectives: [noLostWrites()],
 })`
 
-/** Writes a job into a new repository, whose project is in `dr/`. */
-async function writeJob(system: CiSystem, scenarios: readonly string[], shards = 1) {
+/**
+ * Writes a job into a new repository, whose project is in `dr/`.
+ * @param edit a script that changes the project first
+ */
+async function writeJob(system: CiSystem, scenarios: readonly string[], shards = 1, edit = '') {
   const user = await createOrdinaryUser(
     `git init -q; mkdir dr; mv *.tgz dr; cd dr
     echo ${shellQuote(LEAK)} > leak.scenario.ts
     echo ${shellQuote(RED)} > red.scenario.ts
     cp "$CHECKOUT/fixtures/user-machine/vault-drill.yaml" .
     printf '%s\\n' 'scenarios: [leak.scenario.ts, red.scenario.ts]' 'suites: { nightly: [${scenarios}] }' >> vault-drill.yaml
+    ${edit}
     vault-drill init --ci ${system} --shards ${shards}
     cd ../..; ssh-keygen -q -t ed25519 -N '' -f key; echo "ci@example.com $(cat key.pub)" > signers`,
   )
@@ -76,12 +80,11 @@ test('actionlint accepts the jobs for GitHub, and our own workflows', async () =
     await shell(`${actionlint} ${CI_FILES.github}`, user.project)
     // Our own workflow has the jobs for a bucket of AWS.
     for (const key of ['backups: { location: gs://acme/ }', 'requirements: plan.yaml']) {
-      await user.shell(`rm ${CI_FILES.github}; cd dr
-        echo '- { title: a, source: DR 1, scenarios: [snapshot-test] }' > plan.yaml
-        echo 'objectives: { rto: 30min, rpo: 1h }\n${key}' > vault-drill.yaml
-        vault-drill init --ci github --shards ${shards}`)
-      await shell(`grep records: ${CI_FILES.github}`, user.project)
-      await shell(`${actionlint} ${CI_FILES.github}`, user.project)
+      const edit = `echo '- { title: a, source: DR 1, scenarios: [snapshot-test] }' > plan.yaml
+        echo 'objectives: { rto: 30min, rpo: 1h }\n${key}' > vault-drill.yaml`
+      using reader = await writeJob('github', [], shards, edit)
+      expect(reader.file.jobs).toHaveProperty('records')
+      await shell(`${actionlint} ${CI_FILES.github}`, reader.project)
     }
   }
 })
