@@ -138,3 +138,11 @@ test.each([
 test('an unknown service is refused', () => {
   expect(() => read(shop(CHECK), ['shp'])).toThrow('there is no service "shp"; the file has: shop')
 })
+
+test('each of 60 services may depend on all earlier ones', () => {
+  const names = Array.from({ length: 60 }, (_, i) => `s${i}`)
+  const others = names.map(
+    (name, i) => `  ${name}: { image: a, depends_on: [${names.slice(0, i)}] }`,
+  )
+  expect(read(shop(CHECK) + others.join('\n')).services).toHaveLength(61)
+})

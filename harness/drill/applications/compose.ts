@@ -5,6 +5,7 @@ import { dirname, join, posix } from 'node:path'
 import { parseEnv } from 'node:util'
 import parseDuration from 'parse-duration'
 import { z } from 'zod'
+import { INPUT_LIMITS } from '../../lib/input-limits.ts'
 import { readUserText } from '../../lib/read-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { type KeyPath, readYamlFile } from '../../project/yaml-file.ts'
@@ -265,8 +266,12 @@ function checkMounts(services: readonly AppService[]): void {
   const all = services.flatMap(({ name, place, mounts }) =>
     mounts.filter(({ isPath }) => isPath).map(({ source }) => ({ name, place, source })),
   )
+  const bySource = Map.groupBy(all, ({ source }) => source)
   for (const { name, place, source } of all) {
-    const outer = all.find((each) => each.name !== name && isBelow(source, each.source))
+    const parents = [...source.matchAll(/\//g)].map(({ index }) => source.slice(0, index))
+    const outer = (source === '.' ? [] : ['.', ...parents])
+      .flatMap((folder) => bySource.get(folder) ?? [])
+      .find((each) => each.name !== name)
     if (outer === undefined) continue
     throw new WrongInput(
       `${place}: this service mounts "${source}", and the service ${outer.name} mounts the enclosing folder "${outer.source}". The two services must mount the same folder, or folders that do not overlap`,
@@ -279,12 +284,20 @@ export const isBelow = (path: string, folder: string): boolean =>
   path !== folder && (folder === '.' || path.startsWith(`${folder}/`))
 
 function checkDependencies(services: readonly AppService[]): void {
+  const byName = new Map(services.map((service) => [service.name, service]))
+  // A second visit of each shared dependency would take exponential time.
+  const checked = new Set<string>()
   const visit = ({ name, place, dependsOn }: AppService, above: readonly string[]): void => {
     if (above.includes(name))
       throw new WrongInput(
         `${place}: this service depends on itself (${[...above.slice(above.indexOf(name)), name].join(' → ')}); correct depends_on`,
       )
-    for (const other of services.filter((each) => each.name in dependsOn)) {
+    if (checked.has(name)) return
+    if (above.length > INPUT_LIMITS.nesting)
+      throw new WrongInput(
+        `${place}: depends_on is nested more than ${INPUT_LIMITS.nesting} levels deep`,
+      )
+    for (const other of Object.keys(dependsOn).flatMap((each) => byName.get(each) ?? [])) {
       if (dependsOn[other.name] === 'service_healthy' && other.check === undefined) {
         throw new WrongInput(
           `${other.place}: ${name} waits for this service's health check, which is not defined; add a "healthcheck"`,
@@ -292,6 +305,7 @@ function checkDependencies(services: readonly AppService[]): void {
       }
       visit(other, [...above, name])
     }
+    checked.add(name)
   }
   for (const service of services) visit(service, [])
 }
