@@ -3,9 +3,12 @@ import type { Command, SyntaxNode, Word } from 'unbash'
 import { INPUT_LIMITS } from '../lib/input-limits.ts'
 import { createLineFinder } from '../lib/line-finder.ts'
 import { loadOnUse } from '../lib/load-on-use.ts'
+import { memoize } from '../lib/memoize.ts'
 
 const unbash = loadOnUse<typeof Unbash>('unbash')
 export const forEachChild: typeof Unbash.forEachChild = (...args) => unbash().forEachChild(...args)
+
+export const TOO_DEEP = `the code is nested more than ${INPUT_LIMITS.nesting} levels deep`
 
 /** Parses Bash. A script that is nested too deeply has an error, and no commands. */
 export function parse(text: string): ReturnType<typeof Unbash.parse> {
@@ -14,8 +17,7 @@ export function parse(text: string): ReturnType<typeof Unbash.parse> {
   // A chain of operators has no nested statements, but its tree is deep too.
   const deep = listNodes(script).find(({ level, depth }) => level > nesting || depth > 16 * nesting)
   if (deep === undefined) return script
-  const message = `the code is nested more than ${nesting} levels deep`
-  return { ...script, commands: [], errors: [{ pos: deep.node.pos, message }] }
+  return { ...script, commands: [], errors: [{ pos: deep.node.pos, message: TOO_DEEP }] }
 }
 
 /** Yields each node in source order, with the number of statements and of nodes down to it. */
@@ -74,15 +76,11 @@ export type ShellCommand = {
   readonly host?: string | undefined
 }
 
-/** A cache of parsed scripts. A suite would otherwise parse `start.sh` for each scenario. */
-const known = new Map<string, Script>()
-
-/** Parses a Bash block. A syntax error is returned in `problem`, and never thrown. */
-export function readBash(text: string): Script {
-  const script = known.get(text) ?? parseBash(text)
-  known.set(text, script)
-  return script
-}
+/**
+ * Parses a Bash block. A syntax error is returned in `problem`, and never thrown. Without the cache,
+ * a suite would parse `start.sh` for each scenario.
+ */
+export const readBash: (text: string) => Script = memoize(parseBash)
 
 function parseBash(text: string): Script {
   const commands: ShellCommand[] = []
@@ -122,11 +120,11 @@ function parseBash(text: string): Script {
         break
     }
     const inner = node.type === 'Command' ? undefined : input && 'loop'
-    const piped = node.type === 'Pipeline' ? node.commands.slice(1) : []
+    const piped = node.type === 'Pipeline' ? new Set<SyntaxNode>(node.commands.slice(1)) : undefined
     forEachChild(node, (child) =>
       visit(
         child,
-        piped.some((each) => each === child) ? 'own' : inner,
+        piped?.has(child) ? 'own' : inner,
         node.type === 'Function' ? node.name.value : inFunction,
       ),
     )

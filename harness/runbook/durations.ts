@@ -29,7 +29,7 @@ const TIME = new RegExp(
 )
 /** The age of a file, and a label such as "step 3d", are never the duration of a step. */
 const AGE = new RegExp(
-  `(older|newer) than ${AMOUNT}|${AMOUNT} (old|ago)\\b|\\bstep \\d+[dh]\\b|^\\d+[dh][.)] `,
+  `(older|newer) than ${AMOUNT}|(?<!\\d)${AMOUNT} (old|ago)\\b|\\bstep \\d+[dh]\\b|^\\d+[dh][.)] `,
   'g',
 )
 /** Words after which a time may be a limit, a schedule, a sum, or a part of a longer time. */

@@ -7,6 +7,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { INPUT_LIMITS } from '../lib/input-limits.ts'
+import { memoize } from '../lib/memoize.ts'
 import { scanUserFile } from '../lib/read-file.ts'
 import { describeIfCopied, listEntries } from './copy.ts'
 import {
@@ -99,10 +100,15 @@ export function listNamedFiles(
   const files = new Map<string, NamedFile>()
   // A script often names its neighbours, so remember the folder of each.
   const folderByScript = new Map(commands.map((command) => [command, startFolder]))
+  // Most words name no file, so ask only once for each path, and for each missing folder.
+  const isScript = memoize(mayBeScript)
+  const exists = memoize(existsSync)
   // This loop also visits the scripts that it adds to the map.
   for (const [script, scriptFolder] of folderByScript) {
     for (const word of listWords(script)) {
-      const path = listCandidatePaths(word, startFolder, scriptFolder).find(mayBeScript)
+      const path = listCandidatePaths(word, startFolder, scriptFolder).find(
+        (each) => exists(dirname(each)) && isScript(each),
+      )
       if (path === undefined || !mayBeCode(path) || files.has(path)) continue
       const file = { path, text: scanUserFile(path) }
       files.set(path, file)

@@ -8,6 +8,7 @@ import type { MarkdownIt, StateBlock, Token } from 'markdown-it'
 import { isMap } from 'yaml'
 import { findMin } from '../lib/extremes.ts'
 import { INPUT_LIMITS } from '../lib/input-limits.ts'
+import { createLineFinder } from '../lib/line-finder.ts'
 import { loadOnUse } from '../lib/load-on-use.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { parseYaml } from '../lib/yaml.ts'
@@ -174,10 +175,11 @@ function readText(token: Token, opener: Token | undefined, place: Place): readon
   }
   const type = token.type === 'html_block' ? 'html' : 'paragraph'
   const ambiguity = describeUnreadCode(text, html.replaceAll(COMMENT, ''))
+  const findLine = createLineFinder(text)
   return [...text.matchAll(/^[^\n]*\S[^\n]*(?:\n[^\n]*\S[^\n]*)*/gm)].map((match) => ({
     ...place,
     type,
-    line: place.line + blank(text.slice(0, match.index)).length,
+    line: place.line + findLine(match.index) - 1,
     lines: match[0].split('\n').map((line) => line.trim()),
     ambiguity,
   }))
@@ -190,10 +192,17 @@ const listHtml = ({ type, content, children }: Token): readonly string[] =>
 const COMMENT = /<!--(?:-?>|.*?-->)/gs
 
 /** A one-line comment with a time stays, because dropping that time would shorten the RTO. */
-const blankComments = (text: string, html: string): string =>
-  (html.match(COMMENT) ?? [])
-    .filter((comment) => comment.includes('\n') || !mentionsTime(comment))
-    .reduce((rest, comment) => rest.replaceAll(comment, blank(comment)), text)
+function blankComments(text: string, html: string): string {
+  let result = ''
+  let end = 0
+  for (const comment of html.match(COMMENT) ?? []) {
+    const at = text.indexOf(comment, end)
+    if (at === -1 || (!comment.includes('\n') && mentionsTime(comment))) continue
+    result += text.slice(end, at) + blank(comment)
+    end = at + comment.length
+  }
+  return result + text.slice(end)
+}
 
 /** Explains why text may be a code block to its author or its reader, although not to CommonMark. */
 function describeUnreadCode(text: string, html: string): string | undefined {

@@ -17,32 +17,57 @@ export function applySubstitutions(
   written: string,
   substitutions: Values,
 ): { readonly executed: string; readonly applied: readonly Substitution[] } {
-  const matches = Object.keys(substitutions)
-    .flatMap((text) => findWord(written, text).map((at) => ({ at, text })))
-    .toSorted((a, b) => a.at - b.at || b.text.length - a.text.length)
+  const lengths = indexKeys(substitutions)
   const applied = new Map<string, Substitution>()
   let executed = ''
   let end = 0
-  for (const { at, text } of matches) {
-    if (at < end) continue
+  for (let at = 0; at < written.length; at = Math.max(at + 1, end)) {
+    const length = lengths
+      .get(written.charAt(at))
+      ?.find(
+        (each) =>
+          isWord(written, at, at + each) &&
+          Object.hasOwn(substitutions, written.slice(at, at + each)),
+      )
+    if (length === undefined) continue
+    const text = written.slice(at, at + length)
     const replacement = substitutions[text] ?? text
     if (replacement !== text) applied.set(text, { written: text, executed: replacement })
     executed += written.slice(end, at) + replacement
-    end = at + text.length
+    end = at + length
   }
   return { executed: executed + written.slice(end), applied: [...applied.values()] }
 }
 
-/** Returns each offset of a text that is no part of a longer word. One pattern for all keys could be too large. */
-function findWord(within: string, text: string): readonly number[] {
+const indexes = new WeakMap<Values, ReadonlyMap<string, readonly number[]>>()
+
+/**
+ * Returns the lengths of the keys by their first character, longest first. A search for each key in
+ * each line would take quadratic time, and one pattern for all keys could be too large.
+ */
+function indexKeys(substitutions: Values): ReadonlyMap<string, readonly number[]> {
+  const index =
+    indexes.get(substitutions) ??
+    new Map(
+      Map.groupBy(Object.keys(substitutions), (key) => key.charAt(0))
+        .entries()
+        .map(([first, keys]) => [
+          first,
+          [...new Set(keys.map(({ length }) => length))].sort((a, b) => b - a),
+        ]),
+    )
+  indexes.set(substitutions, index)
+  return index
+}
+
+/** Whether a range is inside the text, and is no part of a longer word. */
+function isWord(text: string, from: number, to: number): boolean {
   const continues = (edge = '', neighbour = '') => /\w/.test(edge) && /[\w-]/.test(neighbour)
-  const offsets: number[] = []
-  for (let at = within.indexOf(text); at !== -1 && text !== ''; at = within.indexOf(text, at + 1)) {
-    const isPart =
-      continues(text[0], within[at - 1]) || continues(text.at(-1), within[at + text.length])
-    if (!isPart) offsets.push(at)
-  }
-  return offsets
+  return (
+    to <= text.length &&
+    !continues(text[from], text[from - 1]) &&
+    !continues(text[to - 1], text[to])
+  )
 }
 
 /** Masks the known secrets in a substitution, and anything that looks like a token or key. */

@@ -34,6 +34,9 @@ type ProposedEntry = {
   readonly isOpen?: boolean
 }
 
+/** How many findings of one kind are listed, if each needs a search of the whole file. */
+export const MAX_FINDINGS = 20
+
 /** Returns the key path `runbook.procedures.NAME`, followed by `keys`. */
 export const buildProcedureKeys = (
   { name = 'NAME' }: ImportContext,

@@ -16,7 +16,7 @@ import { findLineInFile } from '../run-block.ts'
 import { findDamagedScripts, findLookalikes, isShellScript, listScripts } from '../scripts.ts'
 import { applySubstitutions } from '../substitutions.ts'
 import type { UserRunbook } from '../user-runbook.ts'
-import type { ImportFinding } from './findings.ts'
+import { type ImportFinding, MAX_FINDINGS } from './findings.ts'
 import { findObstacles } from './manifest.ts'
 import { detectKind } from './program.ts'
 
@@ -73,7 +73,7 @@ function checkCharacters(
   const all = [...before.map((block) => ({ line: 1, blocks: [block] })), ...steps]
   const ofPage = all
     .flatMap((step) => findLookalikes(step.blocks.join('\n')).map((found) => ({ ...found, step })))
-    .slice(0, MAX_NAMED_CHARACTERS)
+    .slice(0, MAX_FINDINGS)
     .map(({ step, line, says }) => ({ line: findLineInFile(path, step, line) ?? step.line, says }))
   const commands = all.flatMap(({ blocks }) => blocks)
   const ofScripts = listScripts(commands, folders.start)
@@ -83,13 +83,11 @@ function checkCharacters(
         ({ line, says }) => `in line ${line} of ${shortenPath(file.path)}, ${says}`,
       ),
     )
-    .slice(0, MAX_NAMED_CHARACTERS)
+    .slice(0, MAX_FINDINGS)
   const damage = findDamagedScripts(commands, folders.start, setup?.run?.command)
   const line = steps[0]?.line ?? 1
   return [...ofPage, ...[...damage, ...ofScripts].map((says) => ({ line, says }))]
 }
-
-const MAX_NAMED_CHARACTERS = 20
 
 /** Reports each `COMMAND && break` in a loop, unless the project allows that command to fail. */
 function checkRetries(
@@ -101,14 +99,14 @@ function checkRetries(
       .flat()
       .some((status) => findDeclared({ command, status, isCompound: false }, mayFail))
   const opening = before.map((block) => ({ line: 1, blocks: [block] }))
-  return [...opening, ...steps].flatMap((step) =>
-    listRetries(step.blocks.join('\n'))
-      .filter(({ command }) => !isDeclared(command))
-      .map(({ line }) => ({
-        line: findLineInFile(path, step, line) ?? step.line,
-        says: RETRY_ADVICE.replace(/^A/, 'a'),
-      })),
-  )
+  return [...opening, ...steps]
+    .flatMap((step) => listRetries(step.blocks.join('\n')).map((retry) => ({ ...retry, step })))
+    .filter(({ command }) => !isDeclared(command))
+    .slice(0, MAX_FINDINGS)
+    .map(({ step, line }) => ({
+      line: findLineInFile(path, step, line) ?? step.line,
+      says: RETRY_ADVICE.replace(/^A/, 'a'),
+    }))
 }
 
 const listSetupTexts = ({ setup }: UserRunbook, folder: string): readonly string[] =>
@@ -129,6 +127,7 @@ export function checkManifest(
   const objects = readYamlValues(text).flatMap((each) => each ?? [])
   const kinds = objects
     .filter(({ apiVersion }) => !BUILT_IN_GROUP.test(apiVersion))
+    .slice(0, MAX_FINDINGS)
     .map(({ kind }) => ({
       line: locate(`kind: ${kind}`),
       says: `the sandbox's Kubernetes has no kind ${kind}. Drill a copy of the manifest without it, and create what it provides in runbook.setup`,
@@ -137,8 +136,9 @@ export function checkManifest(
   const setup = listSetupTexts(runbook, dirname(runbook.project)).join('\n')
   const obstacles = findObstacles(text, pods, setup)
   // `runbook.setup` may create a Secret in many ways, so with it only the run can tell.
-  const secrets = (runbook.setup ? [] : listRequiredSecrets(objects))
-    .filter((name) => !objects.some((it) => it.kind === 'Secret' && it.metadata?.name === name))
+  const own = new Set(objects.map((each) => each.kind === 'Secret' && each.metadata?.name))
+  const secrets = [...new Set(runbook.setup ? [] : listRequiredSecrets(objects)).difference(own)]
+    .slice(0, MAX_FINDINGS)
     .map((name) => ({
       line: locate(name),
       says: `the sandbox has no Secret ${name}. Create it with test values in runbook.setup`,

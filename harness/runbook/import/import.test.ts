@@ -572,3 +572,24 @@ test.each([
   const { findings } = projectWith(sh(commands)).import('', 'kubernetes')
   expect(findings.some(({ entry }) => entry?.keys.includes('logged-in'))).toBe(isProposed)
 })
+
+describe('a large page', () => {
+  const repeat = (count: number, line: (i: number) => string) =>
+    Array.from({ length: count }, (_, i) => line(i)).join('\n')
+
+  test.each([
+    ['here-document', (i: number) => `cat <<END${i}`, /unterminated here-document/],
+    ['substitution', () => 'echo $(date', /nested more than 64 levels/],
+  ])('with an open %s in each line is searched for an end only a few times', (_, line, says) => {
+    const { pieces, findings } = projectWith(sh(repeat(72, line))).import()
+    expect(pieces.length).toBeLessThan(20)
+    expect(findings).toContainEqual(
+      expect.objectContaining({ says: expect.stringMatching(says), stops: true }),
+    )
+  })
+
+  test('may double a variable until no memory could hold it', () => {
+    const page = sh(`a=b\n${repeat(60, () => 'a=$a$a')}\necho $a`)
+    expect(projectWith(page).steps()).toHaveLength(1)
+  })
+})

@@ -17,6 +17,7 @@ import {
   formatProposedEntries,
   type ImportContext,
   type ImportFinding,
+  MAX_FINDINGS,
   requireEntry,
 } from './findings.ts'
 import { checkManifest } from './foresee.ts'
@@ -260,11 +261,11 @@ export function checkBuiltInFormat(
   const name = basename(path, '.md')
   const site = { ...context.runbook, platform: context.operator?.platform }
   const ours = listBuiltInNames().includes(name) ? readMarkdown(findBuiltInPath(name, site)) : ''
-  const blocks = [...before, ...steps.flatMap((step) => step.blocks)].map(squeeze)
+  const blocks = new Set([...before, ...steps.flatMap((step) => step.blocks)].map(squeeze))
   const parts = splitSections(readParts(readMarkdown(path)))
     .filter(({ title }) => title === 'Before you start' || title === 'Procedure')
     .flatMap((section) => section.parts)
-    .filter(({ type, lines }) => type !== 'code' || !blocks.includes(squeeze(lines.join(''))))
+    .filter(({ type, lines }) => type !== 'code' || !blocks.has(squeeze(lines.join(''))))
   const reason =
     'in this format, only the sh blocks of "Before you start" and of numbered steps run; move the command there, or declare it as output or prose'
   const pieces = readPieces(parts, context.source.lines)
@@ -357,8 +358,8 @@ function findUnused(
   valid: readonly string[],
   context: ImportContext,
 ): readonly ImportFinding[] {
-  return Object.keys(entries ?? {}).flatMap((key) => {
-    if (valid.includes(key)) return []
+  const unused = new Set(Object.keys(entries ?? {})).difference(new Set(valid))
+  return [...unused].slice(0, MAX_FINDINGS).map((key) => {
     const [near] = findSimilarNames(key, valid)
     const place = context.runbook.citeKey(buildProcedureKeys(context, kind, key))
     const says = `${place} matches nothing here; ${near ? `did you mean "${near}"?` : 'remove it'}`

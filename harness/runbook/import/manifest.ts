@@ -21,9 +21,11 @@ type Field = {
   readonly line: number
   /** The object that has the field. */
   readonly object: KubernetesObject
-  /** The words of each command of the innermost container or hook that has one. */
-  readonly command: readonly string[]
+  /** The command of the innermost container or hook that has one. */
+  readonly command: Command | undefined
 }
+
+type Command = { readonly isInterpreter: boolean; readonly mayRunVariables: boolean }
 
 /**
  * Lists each suspended or invalid Job, unexpanded variable, missing image and missing namespace.
@@ -53,17 +55,21 @@ export function findObstacles(
 function listFields(document: Document, lines: LineCounter): readonly Field[] {
   const object = document.toJS() ?? {}
   const fields: Field[] = []
-  const commands = new Map<unknown, readonly string[]>()
+  const commands = new Map<unknown, Command>()
   visit(document, {
     Map(_, map) {
       if (!map.has('command') && !map.has('args')) return
       const { command = [], args = [] } = map.toJS(document)
-      commands.set(map, [command, args].flat().map(String))
+      const words = [command, args].flat().map(String)
+      commands.set(map, {
+        isInterpreter: words.some((word) => INTERPRETER.test(word)),
+        mayRunVariables: words.some((word) => RUNS_VARIABLE.test(word)),
+      })
     },
     Scalar(role, { value, range }, ancestors) {
       if (role === 'key') return
       const keys = ancestors.filter(isPair).map(({ key }) => String(isScalar(key) && key.value))
-      const command = commands.get(ancestors.findLast((each) => commands.has(each))) ?? []
+      const command = commands.get(ancestors.findLast((each) => commands.has(each)))
       const { line } = lines.linePos(range?.[0] ?? 0)
       fields.push({ keys, value, line, object, command })
     },
@@ -118,6 +124,7 @@ function checkJob({ keys, value, line, object }: Field): ImportFinding[] {
 /** Kubernetes itself expands only `$(NAME)`. */
 const VARIABLE = /\$\{[^}\n]+\}/g
 const INTERPRETER = /(^|\/)((ba|da|a|k|z)?sh|python3?|perl|node)$/
+const RUNS_VARIABLE = /\b(eval|envsubst)\b|^"?\$[({]?\w+[)}]?"?$/
 
 function checkVariables(field: Field): ImportFinding[] {
   const { keys, value, line } = field
@@ -139,11 +146,10 @@ function classifyField({ keys, value, command }: Field): 'text' | 'environment' 
     return /^[A-Z\d_]+$/.test(second) && !String(value).includes('\n') ? 'environment' : 'text'
   }
   if (keys.slice(-2).join('.') === 'env.value') {
-    const mayRunIt = command.some((word) => /\b(eval|envsubst)\b|^"?\$[({]?\w+[)}]?"?$/.test(word))
-    return mayRunIt || String(value).includes('\n') ? 'text' : 'environment'
+    return command?.mayRunVariables || String(value).includes('\n') ? 'text' : 'environment'
   }
   const isWord = /^(command|args)$/.test(keys.at(-1) ?? '')
-  return isWord && command.some((word) => INTERPRETER.test(word)) ? 'text' : 'literal'
+  return isWord && command?.isInterpreter ? 'text' : 'literal'
 }
 
 /** The sandbox answers for every registry, so only the repository and the tag count. */
@@ -179,17 +185,23 @@ const SERVICE_ADDRESS = /^https?:\/\/[\w.-]+\.([\w-]+)\.svc\b.*:8200\b/
 /** An earlier step may create a namespace, so a missing one stops no run. */
 function checkNamespaces(fields: readonly Field[], { namespace }: PodFacts, setup: string) {
   const created = fields.map(({ object }) => object.kind === 'Namespace' && object.metadata?.name)
-  const known = [namespace, 'default', 'kube-system', ...created, ...setup.split(/[^\w-]+/)]
+  const known = new Set([
+    namespace,
+    'default',
+    'kube-system',
+    ...created,
+    ...setup.split(/[^\w-]+/),
+  ])
   const used = fields.flatMap(({ keys, value, line }) => {
     const isOfObject = keys.join('.') === 'metadata.namespace'
     const name = isOfObject ? String(value ?? '') : SERVICE_ADDRESS.exec(String(value))?.[1]
-    return name && !known.includes(name) ? { name, line } : []
+    if (!name || known.has(name)) return []
+    known.add(name)
+    return { name, line }
   })
-  return used
-    .filter(({ name }, i) => used.findIndex((each) => each.name === name) === i)
-    .map(({ name, line }) => ({
-      line,
-      says: `the sandbox has no namespace ${name}, and its servers run in the namespace ${namespace}. Add a substitution, or create the namespace in runbook.setup`,
-      isLikelyToStop: true,
-    }))
+  return used.map(({ name, line }) => ({
+    line,
+    says: `the sandbox has no namespace ${name}, and its servers run in the namespace ${namespace}. Add a substitution, or create the namespace in runbook.setup`,
+    isLikelyToStop: true,
+  }))
 }

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
 import { nameReplicaBucket } from '../../cluster/aws/aws.ts'
 import { listSandboxAddresses } from '../../cluster/regions.ts'
+import { INPUT_LIMITS } from '../../lib/input-limits.ts'
 import { readBash, type ShellCommand, unwrapCommand, type Variable } from '../bash.ts'
 import { resolveScriptPath } from '../files.decide.ts'
 import { readProcedureTexts } from '../files.ts'
@@ -70,15 +71,23 @@ function expandAll(
   let texts: readonly string[] = [[command.name, ...command.words].join(' ')]
   let before = Number.POSITIVE_INFINITY
   const isInEffect = ({ line, order }: Assignment) => line <= command.line && order < before
-  for (;;) {
-    const [last] = (texts.join(' ').match(/(?<=\$\{?)\w+/g) ?? [])
+  const maxLength = (texts[0]?.length ?? 0) + MAX_GROWTH
+  for (let depth = 0; depth < INPUT_LIMITS.nesting; depth++) {
+    const [last] = [...new Set(listReferences(texts.join(' ')))]
       .flatMap((name) => byName.get(name)?.findLast(isInEffect) ?? [])
       .toSorted((a, b) => b.order - a.order)
-    if (last === undefined) return texts
+    if (last === undefined || texts.some(({ length }) => length > maxLength)) break
     texts = expand(texts, last)
     before = last.order
   }
+  return texts
 }
+
+/** Each `a=$a$a` doubles a command. Past this many characters, its other variables stay unknown. */
+const MAX_GROWTH = 2000
+const MAX_VARIANTS = 25
+
+const listReferences = (text: string): readonly string[] => text.match(/(?<=\$\{?)\w+/g) ?? []
 
 /** Expands a variable to each of its possible values. `$0` stands for an unknown value. */
 function expand(
@@ -86,10 +95,10 @@ function expand(
   { name, values }: Pick<Variable, 'name' | 'values'>,
 ): readonly string[] {
   const reference = new RegExp(`\\$(${RegExp.escape(name)}\\b|\\{${RegExp.escape(name)}\\})`, 'g')
-  const expanded = (values.length > 0 ? values : ['$0']).flatMap((value) =>
+  const expanded = (values.length > 0 ? values.slice(0, MAX_VARIANTS) : ['$0']).flatMap((value) =>
     texts.map((text) => text.replaceAll(reference, () => value)),
   )
-  return [...new Set(expanded)].slice(0, 25)
+  return [...new Set(expanded)].slice(0, MAX_VARIANTS)
 }
 
 /**
@@ -106,11 +115,11 @@ export function findNeeds(
   const ofScripts = scripts.flatMap(({ step, text, problem, used }): readonly ImportFinding[] => {
     const lines = text.replaceAll(/(?<=^|\s)#.*/g, '').split('\n')
     const placeholders = lines.flatMap((each, i) => findPlaceholders(each, step.line + i))
-    const unset = [...used.difference(known)].flatMap((name) => {
-      const reference = new RegExp(`\\$\\{?${name}\\b`)
-      const index = lines.findIndex((each) => reference.test(each))
-      return askForValue(name, step.line + Math.max(index, 0), 'environment')
-    })
+    const uses = lines.flatMap((each, i) => listReferences(each).map((name) => [name, i] as const))
+    const firstUses = new Map(uses.reverse())
+    const unset = [...used.difference(known)].flatMap((name) =>
+      askForValue(name, step.line + (firstUses.get(name) ?? 0), 'environment'),
+    )
     const unread = problem && { line: problem.line, says: `Bash syntax error: ${problem.why}` }
     return [...placeholders, ...unset, ...(unread ? [{ ...unread, stops: true }] : [])]
   })

@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs'
 import { basename } from 'node:path'
 import { isMap, isSeq, type YAMLError } from 'yaml'
+import { memoize } from '../../lib/memoize.ts'
 import { shellQuote } from '../../lib/quoted.ts'
 import { readFile, readUserText, scanUserFile } from '../../lib/read-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
@@ -34,29 +35,32 @@ export function readProgram({
  */
 export function detectKind(path: string): 'job' | 'playbook' | undefined {
   if (!/\.(ya?ml|json)$/i.test(path)) return undefined
-  return readFile(path, (text) => {
-    // kubectl and Ansible accept some texts that our parser rejects, so the contents decide first.
-    const documents = parseYaml(text)
-    const errors = documents.flatMap((each) => each.errors)
-    const describe = ({ linePos, message }: YAMLError) => `line ${linePos?.[0].line}: ${message}`
-    const damage = errors.find((each) => each instanceof DamagedYaml)
-    if (damage) throw new WrongInput(describe(damage))
-    const kinds = documents.flatMap((each) => (isMap(each.contents) && each.get('kind')) || [])
-    const isList = documents.some(({ contents }) => isSeq(contents))
-    if (isList && kinds.length === 0) return 'playbook'
-    for (const each of documents) if (each.errors.length === 0) convertYaml(each, text)
-    if (kinds.some((kind) => kind === 'Job' || kind === 'CronJob')) return 'job'
-    const [error] = errors
-    if (error !== undefined) {
-      throw new WrongInput(`${describe(error)}. If this file is a template, use the rendered file`)
-    }
-    throw new WrongInput(
-      kinds.length > 0
-        ? `no document is a Job or a CronJob, only ${[...new Set(kinds)].join(', ')}; write each item of a List as its own document, with "---" between them`
-        : 'this is neither a playbook, which is a list of plays, nor a manifest with "kind: Job" or "kind: CronJob"',
-    )
-  })
+  return readFile(path, classifyYaml)
 }
+
+/** Reading one procedure asks for its kind many times. */
+const classifyYaml = memoize((text: string): 'job' | 'playbook' => {
+  // kubectl and Ansible accept some texts that our parser rejects, so the contents decide first.
+  const documents = parseYaml(text)
+  const errors = documents.flatMap((each) => each.errors)
+  const describe = ({ linePos, message }: YAMLError) => `line ${linePos?.[0].line}: ${message}`
+  const damage = errors.find((each) => each instanceof DamagedYaml)
+  if (damage) throw new WrongInput(describe(damage))
+  const kinds = documents.flatMap((each) => (isMap(each.contents) && each.get('kind')) || [])
+  const isList = documents.some(({ contents }) => isSeq(contents))
+  if (isList && kinds.length === 0) return 'playbook'
+  for (const each of documents) if (each.errors.length === 0) convertYaml(each, text)
+  if (kinds.some((kind) => kind === 'Job' || kind === 'CronJob')) return 'job'
+  const [error] = errors
+  if (error !== undefined) {
+    throw new WrongInput(`${describe(error)}. If this file is a template, use the rendered file`)
+  }
+  throw new WrongInput(
+    kinds.length > 0
+      ? `no document is a Job or a CronJob, only ${[...new Set(kinds)].join(', ')}; write each item of a List as its own document, with "---" between them`
+      : 'this is neither a playbook, which is a list of plays, nor a manifest with "kind: Job" or "kind: CronJob"',
+  )
+})
 
 /**
  * Returns the usual command for a script or a playbook, or `undefined` for Markdown or a manifest.

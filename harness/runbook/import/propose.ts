@@ -92,12 +92,15 @@ export function propose(
 ): readonly ImportFinding[] {
   const { calls } = readCalls(steps, context)
   const finalChecks = calls.slice(calls.findLastIndex(({ all }) => REPAIRS.test(all)) + 1)
+  // An entry of `may-fail` applies to each call of the command.
+  const proposals = PROPOSALS.filter(
+    ({ pattern, entry: [keys] }) =>
+      !(keys.includes('may-fail') && finalChecks.some(({ all }) => pattern.test(all))),
+  )
   const findings = calls.flatMap(({ all, text, line }) =>
-    PROPOSALS.flatMap(({ pattern, reason, entry: [keys, value], isOpen = false }) => {
+    proposals.flatMap(({ pattern, reason, entry: [keys, value], isOpen = false }) => {
       const [found, group = ''] = pattern.exec(all) ?? []
       if (found === undefined) return []
-      // An entry of `may-fail` applies to each call of the command.
-      if (keys.includes('may-fail') && finalChecks.some((each) => pattern.test(each.all))) return []
       const fill = (each: string) =>
         each.replaceAll(/\$[01]/g, (name) => (name === '$0' ? text : group))
       const filled = typeof value === 'string' ? fill(value) : value

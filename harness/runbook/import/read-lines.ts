@@ -1,6 +1,6 @@
 import { createLineFinder } from '../../lib/line-finder.ts'
 import type { UserProcedure } from '../../verdict/record/plan.ts'
-import { listNodes, parse, readBash } from '../bash.ts'
+import { listNodes, parse, readBash, TOO_DEEP } from '../bash.ts'
 import { isEstimate, mentionsTime } from '../durations.ts'
 import { type MarkdownPart, splitSections, toPlainText } from './markdown.ts'
 import * as rules from './rules.ts'
@@ -135,7 +135,7 @@ function classifyTime(
 
 /** A comment, or a message to the operator. */
 const REMARK =
-  /(?<=(?:^|\s)#+ *)[^#!\s].*|(?<=^(?:echo|printf|read) [^"'\n]*(["']))(?:(?!\1).)+ (?:(?!\1).)+/
+  /(?=[^#!\s])(?<=(?:^|\s)#+ *).*|(?<=^(?:echo|printf|read) [^"'\n]*(["']))(?:(?!\1).)+ (?:(?!\1).)+/
 
 /** Returns a manual piece for each comment, message or sentence with a time in a code block. */
 function readRemarks({ part, line, text, kind, rule }: Piece): readonly Piece[] {
@@ -206,6 +206,7 @@ function readCode(part: MarkdownPart): readonly Piece[] {
   const own = classifyBlock(part)
   const prompt = own === 'mixed' ? rules.PROMPT : undefined
   const pieces: Piece[] = []
+  let costlySearches = 0
   for (let i = 0; i < part.lines.length; i++) {
     const first = part.lines[i] ?? ''
     if (first.trim() === '') continue
@@ -215,8 +216,13 @@ function readCode(part: MarkdownPart): readonly Piece[] {
     const rest = readFrom(part.lines, i + 1)
     const more = match ? rest.map((each) => each.replace(/^>( |$)/, '')) : rest
     const mayRun = piece.kind === 'command' || piece.kind === 'not understood'
-    const lines = mayRun ? readStatement(piece.text, more, prompt) : [piece.text]
-    pieces.push({ ...piece, text: lines.join('\n'), promptHost: match?.groups?.host })
+    const found = mayRun ? readStatement(text, more, prompt) : { lines: [text] }
+    // An open statement counts as one line. After many of them, it keeps its lines as in Bash, and
+    // is a syntax error. Another search from each of these lines would take quadratic time.
+    const isKept = found.isCostly && ++costlySearches > MAX_COSTLY_SEARCHES
+    const lines = found.isOpen && !isKept ? [text] : found.lines
+    const kind = isKept ? 'command' : piece.kind
+    pieces.push({ ...piece, kind, text: lines.join('\n'), promptHost: match?.groups?.host })
     i += lines.length - 1
   }
   return pieces
@@ -239,14 +245,19 @@ function classifyBlock({ language = '', lines }: MarkdownPart): rules.LineContex
 
 /** Each attempt doubles the lines of an open statement, so only a syntax error needs this many. */
 const MAX_ATTEMPTS = 32
+const MAX_COSTLY_SEARCHES = 8
 
-/** Returns the lines of the statement that `first` begins, or only `first` if it is unterminated. */
-function readStatement(first: string, rest: Iterator<string>, prompt?: RegExp): readonly string[] {
+/** Returns the lines of the statement that `first` begins, or all that were searched for its end. */
+function readStatement(
+  first: string,
+  rest: Iterator<string>,
+  prompt?: RegExp,
+): { lines: readonly string[]; isOpen?: true; isCostly?: boolean } {
   const lines = [first]
   let isAtEnd = false
   let length = 1
   for (let attempt = 0; attempt < MAX_ATTEMPTS && length <= lines.length; attempt++) {
-    if (isComplete(lines.slice(0, length))) return lines.slice(0, length)
+    if (isComplete(lines.slice(0, length))) return { lines: lines.slice(0, length) }
     while (!isAtEnd && lines.length < 2 * length) {
       const { done, value } = rest.next()
       isAtEnd = done || prompt?.test(value) === true
@@ -254,14 +265,19 @@ function readStatement(first: string, rest: Iterator<string>, prompt?: RegExp): 
     }
     length = Math.max(length + 1, findLastLine(lines, length))
   }
-  return [first]
+  return { lines, isOpen: true, isCostly: Math.max(length, lines.length) > 2 * MAX_ATTEMPTS }
 }
 
-/** Returns the line, from 1, in which the last statement ends that begins up to line `line`. */
+/**
+ * Returns the line, from 1, in which the last statement ends that begins up to line `line`. Code that
+ * is nested too deeply has no end.
+ */
 function findLastLine(lines: readonly string[], line: number): number {
   const text = replacePlaceholders(lines.join('\n'))
   const findLine = createLineFinder(text)
-  const statement = parse(text).commands.findLast(({ pos }) => findLine(pos) <= line)
+  const { commands, errors } = parse(text)
+  if (errors?.[0]?.message === TOO_DEEP) return Number.POSITIVE_INFINITY
+  const statement = commands.findLast(({ pos }) => findLine(pos) <= line)
   // A here-document ends after its command.
   const end =
     statement && listNodes(statement).reduce((last, { node }) => Math.max(last, node.end), 0)

@@ -142,9 +142,8 @@ function readCommands(
     }
     const executed = replacePlaceholders(applySubstitutions(text, substitutions).executed)
     const { commands } = readBash(kind === 'command' ? executed : '')
-    const only = isScript
-      ? undefined
-      : commands.find((each) => each.text === executed.replace(/ #.*/, '').trim())
+    const statement = executed.replace(/ #.*/, '').trim()
+    const only = isScript ? undefined : commands.find((each) => each.text === statement)
     const opened = only && findOpenedShell(only)
     const isExit = /^(exit|logout)$/.test(only?.text ?? '') && (shells.length > 0 || prompted)
     if (isExit) shells.pop()

@@ -164,6 +164,9 @@ const RUNNERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   timeout: { flag: '--foreground --preserve-status', value: '-k -s --kill-after --signal=' },
 }
 
+/** Each refused call needs a search for its line. */
+const MAX_REFUSALS = 100
+
 class StubCallChecker {
   /** The unsupported calls, keyed by file, line and message to drop duplicates. */
   readonly found = new Map<string, UnsupportedCall>()
@@ -176,6 +179,7 @@ class StubCallChecker {
   /** The calls that were checked. Functions that call each other twice would take exponential time. */
   readonly #checked = new Set<string>()
   #depth = 0
+  #refusals = 0
 
   constructor(folder: string, site: SiteNames, stubs: readonly Stub[]) {
     this.#folder = folder
@@ -248,7 +252,7 @@ class StubCallChecker {
       if (nested !== undefined) this.#nested(nested, call, host)
     } catch (error) {
       if (!(error instanceof Unsupported)) throw error
-      if (isVariable(error.word ?? args.join(' '))) return
+      if (isVariable(error.word ?? args.join(' ')) || ++this.#refusals > MAX_REFUSALS) return
       const source = call.source()
       this.found.set(`${source.path}:${source.line} ${error.message}`, { ...source, error })
     }
