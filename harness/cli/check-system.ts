@@ -181,6 +181,7 @@ export async function checkScripts(
 ): Promise<System> {
   const names = [...chosen.values()].flatMap(({ load }) => chooseScript(load, system.project) ?? [])
   if (names.length === 0) return system
+  const hashes = new Map(names.map((name) => [name, hashScript(name)]))
   const engine = await connectEngine().catch(() => undefined)
   const image = engine && (await findLocalImage(engine, 'k6'))
   if (!engine || !image) {
@@ -188,8 +189,7 @@ export async function checkScripts(
     return system
   }
   const scripts = new Map<string, CheckedScript>()
-  for (const name of new Set(names)) {
-    const sha256 = hashScript(name)
+  for (const [name, sha256] of hashes) {
     const options = await inspectScript(engine, image, name, { signal })
     const thresholds = planThresholds(`k6 script ${name}`, options)
     scripts.set(name, { sha256, rampMs: computeRampMs(options), thresholds })

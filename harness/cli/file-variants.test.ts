@@ -17,9 +17,14 @@ import { newFolder } from '../../tests/support/new-folder.ts'
 import { type Settings, writeProject } from '../../tests/support/write-quarter.ts'
 import { askForKeys } from '../backup/keys.ts'
 import { readCompose } from '../drill/applications/compose.ts'
+import { listScriptInputs } from '../drill/load/script-files.ts'
 import { resolveSystem } from '../drill/plan/system.ts'
+import { readActionFile } from '../evidence/action-file.ts'
+import { readReviewText } from '../evidence/review.ts'
+import { parseReview } from '../evidence/review-form.ts'
 import { formatBytes } from '../lib/bytes.ts'
 import { INPUT_LIMITS } from '../lib/input-limits.ts'
+import { memoize } from '../lib/memoize.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { readRequirements } from '../project/requirements.ts'
@@ -33,7 +38,7 @@ import { checkSigner, requireSigners, signatureFile } from '../verdict/record/si
 const utf16 = (text: string) => Buffer.from(text, 'utf16le')
 
 /** Who reads the file in production. */
-type Reader = 'only we' | 'the server' | 'Bash'
+type Reader = 'only we' | 'the server' | 'Bash' | 'Node or k6'
 
 type Variant = readonly [
   name: string,
@@ -41,11 +46,16 @@ type Variant = readonly [
   refusals: Partial<Record<Reader, RegExp>>,
 ]
 
-const byOthers = (cause: RegExp) => ({ 'the server': cause, Bash: cause })
-const byParsers = (cause: RegExp) => ({ 'only we': cause, 'the server': cause })
+const byHosts = (cause: RegExp) => ({ 'the server': cause, Bash: cause })
+const byOthers = (cause: RegExp) => ({ ...byHosts(cause), 'Node or k6': cause })
+const byParsers = (cause: RegExp) => ({
+  'only we': cause,
+  'the server': cause,
+  'Node or k6': cause,
+})
 
 const VARIANTS: readonly Variant[] = [
-  ['a byte order mark', (text) => `\uFEFF${text}`, byOthers(/\b1: .*byte order mark/)],
+  ['a byte order mark', (text) => `\uFEFF${text}`, byHosts(/\b1: .*byte order mark/)],
   ['UTF-16', (text) => utf16(`\uFEFF${text.replaceAll('\n', '\r\n')}`), byOthers(/:1: .*UTF-16/)],
   ['big-endian UTF-16', (text) => utf16(`\uFEFF${text}`).swap16(), byOthers(/:1: .*UTF-16/)],
   ['CRLF', (text) => text.replaceAll('\n', '\r\n'), { Bash: /:1: .*CRLF/ }],
@@ -69,6 +79,8 @@ type Kind = {
   /** Returns a result that depends on the file. It runs in the project's folder. */
   readonly read: () => Promise<string> | string
   readonly shows: string
+  /** The size limit, if it is not that of each text file. */
+  readonly limit?: string
 }
 
 async function call(line: string): Promise<string> {
@@ -135,8 +147,9 @@ const KINDS: Readonly<Record<string, Kind>> = {
     reader: 'only we',
     text: `${HEAD}server:\n  ha:\n    enabled: true\n    replicas: 5\n    raft:\n      enabled: true\n`,
     project: { targets: { kubernetes: { values: 'values.yaml' } } },
-    read: dryRun('leader-crash --on kubernetes'),
-    shows: '5 nodes',
+    // A dry run would start Helm and a server, if this host has Docker.
+    read: () => JSON.stringify(resolveSystem(loadProject('.'), { on: 'kubernetes' }).cluster),
+    shows: '"nodes":5',
   },
   'alert rules': {
     file: 'alerts.yml',
@@ -180,6 +193,42 @@ const KINDS: Readonly<Record<string, Kind>> = {
     },
     shows: 'verified',
   },
+  'a review': {
+    file: 'review.md',
+    reader: 'only we',
+    text: '# Review\n- Operator: Jürgen <j@example.com>\n\n| Finding | Corrective action | Owner | Due date |\n|-|-|-|-|\n| No page | Für alle | Ada | done |\n',
+    read() {
+      const { text, wrongEncoding } = readReviewText({ folder: '.' })
+      if (wrongEncoding) throw new WrongInput(wrongEncoding)
+      const { mistakes, ...review } = parseReview(text)
+      expect(mistakes).toEqual([])
+      return JSON.stringify(review)
+    },
+    shows: '"action":"Für alle","owner":"Ada","due":"done"',
+    limit: '1 MB',
+  },
+  'corrective actions': {
+    file: 'corrective-actions.yaml',
+    reader: 'only we',
+    text: `${HEAD}- runs: [20270105T031700Z-nightly]\n  cause: Für alle\n  owner: Ada\n  due: 2027-02-01\n`,
+    read: () => JSON.stringify(readActionFile('corrective-actions.yaml')),
+    shows: '"cause":"Für alle","action":"","owner":"Ada","due":"2027-02-01"',
+  },
+  'a scenario': {
+    file: 'own.scenario.ts',
+    reader: 'Node or k6',
+    text: "import { runbook, scenario } from 'vault-drill'\n// Jürgen\nexport default scenario('Für alle', {\n  steps: [runbook('backup')],\n})\n",
+    read: dryRun('./own.scenario.ts'),
+    shows: 'Für alle',
+  },
+  'a k6 script': {
+    file: 'shop.js',
+    reader: 'Node or k6',
+    text: "import http from 'k6/http'\n// Jürgen\nimport { buy } from './für-alle.js'\nexport default () => buy(http)\n",
+    project: { files: { 'für-alle.js': '' } },
+    read: () => listScriptInputs('shop.js').join(),
+    shows: 'shop.js,für-alle.js',
+  },
   'a server configuration': {
     file: 'vault.hcl',
     reader: 'the server',
@@ -215,17 +264,21 @@ const KINDS: Readonly<Record<string, Kind>> = {
   },
 }
 
-/** Enters a new project, and returns a function that reads one form of the file. */
-function enter({ file, project = {}, read }: Kind) {
-  const before = process.cwd()
-  onTestFinished(() => process.chdir(before))
+/** Reads one form of the file. Each gets a new project, because Node loads a module only once. */
+async function readAs(
+  { file, project = {}, read }: Kind,
+  content: string | Buffer,
+  bytes?: number,
+) {
+  using undo = new DisposableStack()
+  undo.adopt(process.cwd(), process.chdir)
   process.chdir(writeProject(newFolder(), project))
-  return async (content: string | Buffer, bytes?: number) => {
-    writeFileSync(file, content, { mode: 0o755 })
-    if (bytes !== undefined) truncateSync(file, bytes)
-    return await read()
-  }
+  writeFileSync(file, content, { mode: 0o755 })
+  if (bytes !== undefined) truncateSync(file, bytes)
+  return (await read()).replaceAll(process.cwd(), '')
 }
+
+const readPlain = memoize((kind: Kind) => readAs(kind, kind.text))
 
 async function refusalOf(result: Promise<string>, { file }: Kind): Promise<string> {
   const error = await result.catch((thrown) => thrown)
@@ -237,12 +290,11 @@ async function refusalOf(result: Promise<string>, { file }: Kind): Promise<strin
 
 describe.each(Object.entries(KINDS))('%s', (_, kind) => {
   test.for(VARIANTS)('with %s', async ([, save, refusals]) => {
-    const read = enter(kind)
     const cause = refusals[kind.reader]
-    if (cause) return expect(await refusalOf(read(save(kind.text)), kind)).toMatch(cause)
-    const plain = await read(kind.text)
+    if (cause) return expect(await refusalOf(readAs(kind, save(kind.text)), kind)).toMatch(cause)
+    const plain = await readPlain(kind)
     expect(plain).toContain(kind.shows)
-    expect(await read(save(kind.text))).toBe(plain)
+    expect(await readAs(kind, save(kind.text))).toBe(plain)
   })
 })
 
@@ -254,7 +306,7 @@ test.for(listKinds(/\.(ya?ml|hcl)$/))(
   async ([, kind]) => {
     const text = kind.text.replaceAll(/^ +/gm, (spaces) => '\u00A0'.repeat(spaces.length))
     const line = text.slice(0, text.indexOf('\u00A0')).split('\n').length
-    expect(await refusalOf(enter(kind)(text), kind)).toMatch(
+    expect(await refusalOf(readAs(kind, text), kind)).toMatch(
       new RegExp(`\\b${line}: .*non-breaking space \\(U\\+00A0\\)`),
     )
   },
@@ -262,11 +314,13 @@ test.for(listKinds(/\.(ya?ml|hcl)$/))(
 
 test.for(listKinds(/\.(ya?ml|hcl)$/))('%s in a code fence', async ([, kind]) => {
   const text = `\`\`\`\n${kind.text.replace(HEAD, '')}\`\`\`\n`
-  expect(await refusalOf(enter(kind)(text), kind)).toMatch(/\b1: .*code fence/)
+  expect(await refusalOf(readAs(kind, text), kind)).toMatch(/\b1: .*code fence/)
 })
 
 test.for(listKinds(/(?<!\.sh|\.env)$/))('%s of 3 GB', async ([, kind]) => {
-  expect(await refusalOf(enter(kind)(kind.text, 3e9), kind)).toContain('larger than 10 MB')
+  expect(await refusalOf(readAs(kind, kind.text, 3e9), kind)).toContain(
+    `larger than ${kind.limit ?? '10 MB'}`,
+  )
 })
 
 const NESTED: Readonly<Record<string, string>> = {
@@ -276,9 +330,10 @@ const NESTED: Readonly<Record<string, string>> = {
   md: `${'> '.repeat(5000)}vault status`,
 }
 
-test.for(listKinds(/\.(ya?ml|hcl|md)$/))('%s with 5,000 levels', async ([, kind]) => {
+// In a review, such a line is no field and no row.
+test.for(listKinds(/\.(ya?ml|hcl)$|start\.md/))('%s with 5,000 levels', async ([, kind]) => {
   const text = NESTED[kind.file.replace(/.*\./, '')] ?? ''
-  expect(await refusalOf(enter(kind)(text), kind)).toMatch(/line 1: .*nested more than 64 levels/)
+  expect(await refusalOf(readAs(kind, text), kind)).toMatch(/line 1: .*nested more than 64 levels/)
 })
 
 test('the reference states each limit', () => {

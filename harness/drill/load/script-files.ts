@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import type { File } from '../../lib/files.ts'
-import { scanUserFile } from '../../lib/read-file.ts'
+import { AS_WRITTEN, readUserText } from '../../lib/read-file.ts'
 import { BUILT_IN_SCRIPTS, isFile, locateScript } from './k6.ts'
 
 /** Captures the relative path in `import`, `export … from`, `require()` or `open()`. */
@@ -12,12 +12,13 @@ const REFERENCE =
 /**
  * Lists a script, and then the files that it names. A missed file cannot change a result: k6 reads
  * all files when it compiles the script, and refuses it if one is missing.
+ * @throws {WrongInput} if a module is not UTF-8
  */
 function listPaths(script: string): readonly string[] {
   const paths = new Set([locateScript(script)])
   for (const path of paths) {
     if (!/\.[cm]?[jt]s$/.test(path)) continue
-    for (const [, name = ''] of scanUserFile(path).matchAll(REFERENCE)) {
+    for (const [, name = ''] of readUserText(path, AS_WRITTEN).matchAll(REFERENCE)) {
       const named = resolve(dirname(path), name)
       if (isFile(named)) paths.add(named)
     }
