@@ -317,6 +317,26 @@ test.for(listKinds(/\.(ya?ml|hcl)$/))('%s in a code fence', async ([, kind]) => 
   expect(await refusalOf(readAs(kind, text), kind)).toMatch(/\b1: .*code fence/)
 })
 
+test.for(listKinds(/\.(ya?ml|hcl)$|start\.md/))('%s with a merge conflict', async ([, kind]) => {
+  const text = `# Vault\n<<<<<<< HEAD\n${kind.text}=======\n${kind.text}>>>>>>> main\n`
+  expect(await refusalOf(readAs(kind, text), kind)).toMatch(/\b2: a merge conflict/)
+})
+
+test.for<[kind: string, file: string, edit: [string, string], says: string]>([
+  ['a project file', 'vault-drill.yaml', ['17min', '“17min”'], 'a typographic quote (U+201C)'],
+  ['a project file', 'vault-drill.yaml', ['every', 'e\u00ADvery'], 'invisible character (U+00AD)'],
+  ['a project file', 'vault-drill.yml', ['', ''], 'rename it to vault-drill.yaml'],
+  ['a page', 'start.docx', ['', ''], 'convert it to Markdown'],
+])('%s in %s, with the edit %j, is refused', async ([name, file, edit, says]) => {
+  const plain = KINDS[name] as Kind
+  const read = () => {
+    if (file.endsWith('.yml')) rmSync('vault-drill.yaml')
+    return name === 'a page' ? call(`runbook import ${file}`) : plain.read()
+  }
+  const kind = { ...plain, file, read }
+  expect(await refusalOf(readAs(kind, kind.text.replace(...edit)), kind)).toContain(says)
+})
+
 test.for(listKinds(/(?<!\.sh|\.env)$/))('%s of 3 GB', async ([, kind]) => {
   expect(await refusalOf(readAs(kind, kind.text, 3e9), kind)).toContain(
     `larger than ${kind.limit ?? '10 MB'}`,

@@ -1,4 +1,4 @@
-/** Names the characters that editors, wikis and word processors put in the place of plain ones. */
+/** Names what editors, wikis, word processors and Git put in the place of plain text. */
 
 const KINDS: readonly (readonly [pattern: RegExp, name: string, wayOut: string])[] = [
   [/\uFEFF/, 'a byte order mark', 'save the file as UTF-8 without one'],
@@ -19,4 +19,10 @@ export function describeCharacter(character: string): { name: string; wayOut: st
     KINDS.find(([pattern]) => pattern.test(character)) ?? []
   const code = (character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')
   return { name: `${kind} (U+${code})`, wayOut }
+}
+
+/** The line with which Git begins a merge conflict, and what to say about it. */
+export const CONFLICT = {
+  marker: /^<{7} /m,
+  says: 'a merge conflict begins here; keep one of its versions, and remove the markers',
 }

@@ -1,5 +1,5 @@
 import { formatBytes } from './bytes.ts'
-import { describeCharacter, LOOKALIKE } from './characters.ts'
+import { CONFLICT, describeCharacter, LOOKALIKE } from './characters.ts'
 import { INPUT_LIMITS } from './input-limits.ts'
 import { AS_WRITTEN, readFile } from './read-file.ts'
 import { WrongInput } from './wrong-input.ts'
@@ -140,6 +140,7 @@ class Tokens {
     }
     if (/^(#|\/[/*])/.test(rest) && this.syntax === JSON_FORM) return 'JSON has no comments'
     if (rest.startsWith('```')) return 'this line is a code fence of Markdown'
+    if (CONFLICT.marker.test(rest)) return CONFLICT.says
     if (rest.startsWith('"')) return 'the string is not closed'
     if (rest.startsWith('<<'))
       return 'the heredoc needs its end marker on a line of its own, with a line break'

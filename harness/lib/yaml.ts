@@ -17,7 +17,7 @@ import {
   YAMLParseError,
 } from 'yaml'
 import { formatBytes } from './bytes.ts'
-import { describeCharacter } from './characters.ts'
+import { CONFLICT, describeCharacter } from './characters.ts'
 import { getErrorMessage } from './error-message.ts'
 import { INPUT_LIMITS, isDeeperThan } from './input-limits.ts'
 import { WrongInput } from './wrong-input.ts'
@@ -43,11 +43,13 @@ export function parseYaml(
   // The library compares each key with all earlier ones.
   const composer = new Composer({ logLevel: 'error', ...options, uniqueKeys: false })
   const documents = [...composer.compose(readTokens(text, lineCounter), true, text.length)]
+  const conflictAt = text.search(CONFLICT.marker)
+  const conflict = conflictAt === -1 ? undefined : new DamagedYaml(conflictAt, CONFLICT.says)
   for (const document of documents) {
     const [first] = [...document.errors, ...(uniqueKeys ? findRepeatedKey(document) : [])]
     // A wrong space comes first, because it causes the other errors.
     const wrongSpace = options.anySpace ? undefined : findWrongSpace(document, text)
-    const error = wrongSpace ?? (first && nameCause(first, text, lineCounter))
+    const error = wrongSpace ?? (first && (conflict ?? nameCause(first, text, lineCounter)))
     if (error) error.linePos = [lineCounter.linePos(error.pos[0])]
     document.errors = error ? [error] : []
   }

@@ -2,9 +2,10 @@ import { existsSync, globSync, realpathSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { HOME } from '../lib/files.ts'
 import { HclError, readHcl } from '../lib/hcl.ts'
-import { scanUserFile } from '../lib/read-file.ts'
+import { readFile, scanUserFile } from '../lib/read-file.ts'
 import { formatMs, hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { readYamlValues } from '../lib/yaml.ts'
 import type { NodeCount } from '../spec/cluster-options.ts'
 import {
   DEFAULT_NAMES,
@@ -14,6 +15,7 @@ import {
 } from '../spec/site-names.ts'
 import { DEFAULT_SOURCE } from '../verdict/record/objectives.ts'
 import { listProjectApplications } from './applications.ts'
+import { PROJECT_FILE } from './file-names.ts'
 import { findProjectFile, fromHere } from './find-project.ts'
 import { detectStore } from './location.ts'
 import { resolveNetwork } from './network.ts'
@@ -69,7 +71,12 @@ export const isExample = ({ file }: Project): boolean =>
  */
 export function loadProject(named?: string): Project {
   const file = findProjectFile(named)
-  return file === undefined ? DEFAULT_PROJECT : readProject(file)
+  if (file !== undefined) return readProject(file)
+  // The default objectives must not replace the user's. A CI workflow may have this name too.
+  const other = PROJECT_FILE.replace(/yaml$/, 'yml')
+  if (existsSync(other) && readFile(other, readYamlValues).some((each) => each?.objectives))
+    throw new WrongInput(`${other} is not read; rename it to ${PROJECT_FILE}`)
+  return DEFAULT_PROJECT
 }
 
 /** Reads a project file, and makes its paths relative to the working directory. */

@@ -10,6 +10,7 @@ import {
   type YAMLMap,
 } from 'yaml'
 import { z } from 'zod'
+import { describeCharacter, LOOKALIKE } from '../lib/characters.ts'
 import { getErrorMessage } from '../lib/error-message.ts'
 import { suggestName } from '../lib/nearest.ts'
 import { readFile } from '../lib/read-file.ts'
@@ -141,7 +142,7 @@ function explain(issue: z.core.$ZodIssue, above: KeyPath, shape: Shape): readonl
     const valid = listAllowedKeys(shape, keys)
     return issue.keys.map((key) => {
       const advice = suggestName(key, valid, `valid keys: ${valid.join(', ')}`)
-      return { keys: [...keys, key], why: `unknown key; ${advice}` }
+      return { keys: [...keys, key], why: `unknown key; ${advice}${nameLookalike(key)}` }
     })
   }
   if (issue.input === undefined) return [{ keys, why: 'this key is required' }]
@@ -151,11 +152,19 @@ function explain(issue: z.core.$ZodIssue, above: KeyPath, shape: Shape): readonl
     const why = issue.message.replace(/^Invalid (input|option): /, '')
     const isQuoted =
       issue.code === 'invalid_value' && issue.values.some((each) => String(each) === issue.input)
-    return [{ keys, why: isQuoted ? `${why}, without quotes` : why }]
+    return [{ keys, why: isQuoted ? `${why}, without quotes` : why + nameLookalike(issue.input) }]
   }
   // Each union lists a scalar first and a mapping last. Report errors for the form that was used.
   const meant = typeof issue.input === 'object' ? issue.errors.at(-1) : issue.errors[0]
   return (meant ?? []).flatMap((inner) => explain(inner, keys, shape))
+}
+
+/** A refused key or value may look right. */
+function nameLookalike(input: unknown): string {
+  const [found] = (typeof input === 'string' && LOOKALIKE.exec(input)) || []
+  if (found === undefined) return ''
+  const { name, wayOut } = describeCharacter(found)
+  return ` (the text has ${name}; ${wayOut})`
 }
 
 /** Lists the keys that a schema allows at a path. */

@@ -6,6 +6,7 @@
 
 import type { MarkdownIt, StateBlock, Token } from 'markdown-it'
 import { isMap } from 'yaml'
+import { CONFLICT } from '../lib/characters.ts'
 import { findMin } from '../lib/extremes.ts'
 import { INPUT_LIMITS } from '../lib/input-limits.ts'
 import { createLineFinder } from '../lib/line-finder.ts'
@@ -44,7 +45,7 @@ let last: { readonly markdown: string; readonly blocks: readonly PageBlock[] } |
 
 /**
  * Returns the blocks of a page in file order, without front matter and comments.
- * @throws {WrongInput} with the line, if its lists and quotes are nested too deeply
+ * @throws {WrongInput} with the line, if it has a merge conflict, or is nested too deeply
  */
 export function readPage(markdown: string): readonly PageBlock[] {
   if (last?.markdown !== markdown) last = { markdown, blocks: parsePage(markdown) }
@@ -87,6 +88,7 @@ function parsePage(markdown: string): readonly PageBlock[] {
         break
       case 'inline':
       case 'html_block':
+        refuseConflict(token.content, line)
         blocks.push(...readText(token, tokens[i - 1], place))
         hiding = trackHiding(hiding, listHtml(token).join(''), line)
         break
@@ -100,6 +102,13 @@ function parsePage(markdown: string): readonly PageBlock[] {
 }
 
 const { nesting } = INPUT_LIMITS
+
+/** Both versions would run. In a block of commands, the marker is a syntax error. */
+function refuseConflict(text: string, firstLine: number): void {
+  const at = text.search(CONFLICT.marker)
+  if (at === -1) return
+  throw new WrongInput(`line ${firstLine + blank(text.slice(0, at)).length}: ${CONFLICT.says}`)
+}
 
 type Place = Pick<PageBlock, 'line' | 'containers'>
 

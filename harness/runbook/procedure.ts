@@ -1,6 +1,7 @@
 import { basename, dirname, extname, relative } from 'node:path'
 import { readFile } from '../lib/read-file.ts'
 import type { Secret } from '../lib/secret.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
 import { readDuration } from './durations.ts'
 import type { MayFail } from './failures.ts'
 import { type Container, type PageBlock, readPage } from './page.ts'
@@ -97,11 +98,14 @@ export type Jump = { readonly step: number; readonly printed: string }
 type Preparation = { readonly step: ProcedureStep; readonly isOnlyForShamir: boolean }
 
 /** Reads a page. @throws {WrongInput} if it cannot be read, or is past a limit */
-export const readMarkdown = (path: string): string =>
-  readFile(path, (text) => {
+export function readMarkdown(path: string): string {
+  if (/\.(docx?|odt|pdf|rtf)$/i.test(path))
+    throw new WrongInput(`${path} is a document of another format; convert it to Markdown`)
+  return readFile(path, (text) => {
     readPage(text)
     return text
   })
+}
 
 /** Returns a relative path for a file below the working directory, or else `path` unchanged. */
 export function shortenPath(path: string): string {

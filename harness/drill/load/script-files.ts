@@ -18,7 +18,7 @@ function listPaths(script: string): readonly string[] {
   const paths = new Set([locateScript(script)])
   for (const path of paths) {
     if (!/\.[cm]?[jt]s$/.test(path)) continue
-    for (const [, name = ''] of readUserText(path, AS_WRITTEN).matchAll(REFERENCE)) {
+    for (const [, name = ''] of readUserText(relative('.', path), AS_WRITTEN).matchAll(REFERENCE)) {
       const named = resolve(dirname(path), name)
       if (isFile(named)) paths.add(named)
     }
