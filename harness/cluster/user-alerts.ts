@@ -90,7 +90,7 @@ function isAboutVault(
   const text = expandExpression(rule, recorded)
   const reached = [...text.matchAll(/(?<![\w:])up(?![\w:])\s*(\{[^}]*\})?/g)]
   return (
-    /\b(vault|bao|openbao)[_:]/.test(text.replaceAll(/\{[^}]*\}|"[^"]*"/g, '')) ||
+    /\b(vault|bao|openbao)[_:]/.test(text.replaceAll(/\{[^}]*\}?|"[^"]*"/g, '')) ||
     reached.some(
       ([, labels]) =>
         labels === undefined ||

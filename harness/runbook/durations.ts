@@ -17,10 +17,10 @@ const NUMBER_WORD = new RegExp(
 )
 
 const UNIT = '(?:s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?|d|days?|wks?|weeks?|months?)'
-const AMOUNT = String.raw`(?:\d+(?:\.\d+)?[ -]?${UNIT})+\b`
+const AMOUNT = String.raw`(?:\d+(?:\.\d+)?[ -]?${UNIT}){1,8}\b`
 /** A duration, or a range such as "20-30 min" or "30 min to 1 h". The groups are its two ends. */
 const DURATION = new RegExp(
-  String.raw`(?<![\w=]|\d[.,:/])(?<! \.)(?:(?:(${AMOUNT})|[\d.]+)(?:[-–—]| to | [-–] ))?(${AMOUNT})`,
+  String.raw`(?<![\w=]|\d[.,:/])(?<! \.)(?:(?:(${AMOUNT})|[\d.]{1,20})(?:[-–—]| to | [-–] ))?(${AMOUNT})`,
   'g',
 )
 /** A time in any form, even one without a number: "a few hours", "1h30". */
@@ -57,7 +57,7 @@ const normalize = (markdown: string): string =>
     .replaceAll(/[\u2010-\u2012\u2212]/g, '-')
     .replaceAll(/\b\d+ ?M\b/g, '$& each') // a size, or minutes: mark it as ambiguous
     .toLowerCase()
-    .replaceAll(/`([~\d][^`]*)`|`[^`]*`|\]\([^)]*\)|https?:\S+|\*|\b_+|_+\b/g, '$1')
+    .replaceAll(/`([~\d][^`]*)`|`[^`]*`|\]\([^)\]]*\)|https?:\S+|\*|\b_+|_+\b/g, '$1')
     .replaceAll(/\s+/g, ' ')
     .replaceAll(/\b(?:a )?half[ -](?:an? )?(?=minute|hour|day)/g, (all, at, text) =>
       text.endsWith('and ', at) ? all : '0.5 ',

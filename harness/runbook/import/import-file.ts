@@ -123,7 +123,7 @@ function importProgram(
       return run?.command.includes(file) && (as ?? name) === name
     }) ?? []
   const name = as ?? listed ?? guessProcedure(basename(path), text)
-  const prompts = /^\s*read +-\w*(p| +-\w*p)/m.test(text)
+  const prompts = /^[ \t]*read +-\w*(p| +-\w*p)/m.test(text)
   const command = `${prompts ? 'echo ANSWER | ' : ''}${proposeCommand(path, file)}${/\$\{?1\b/.test(text) ? ' ARGUMENT' : ''}`
   const source = settings ?? { path: runbook.project, run: { command, line: 1 } }
   const context = { source, name, runbook, operator }

@@ -66,7 +66,7 @@ function splitBoldTitles(paragraph: MarkdownPart): readonly MarkdownPart[] {
 export const toPlainText = ({ lines }: Pick<MarkdownPart, 'lines'>): string =>
   lines
     .join(' ')
-    .replaceAll(/\[([^\]]{0,300})\]\([^)]*\)/g, '$1')
+    .replaceAll(/\[([^\]]{0,300})\]\([^)\]]*\)/g, '$1')
     .replaceAll(/(?<!\w)[*_`]{1,3}(\S.{0,300}?)[*_`]{1,3}(?!\w)/g, '$1')
     .replaceAll(/^[#=\s]+|(?<![=:\s])[=:\s]+$/g, '')
 

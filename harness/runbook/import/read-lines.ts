@@ -165,7 +165,7 @@ function isCaption({ part, heading }: Position, next?: MarkdownPart): boolean {
   // A time that is wrapped over two lines is seen only in the whole text.
   if (mentionsTime(text) && !part.lines.some(mentionsTime)) return false
   if (heading !== undefined && rules.REFERENCE.test(heading)) return true
-  const leads = part.type === 'numbered' || /:\W*$/.test(part.lines.join(' '))
+  const leads = part.type === 'numbered' || /:[^\w:]*$/.test(part.lines.join(' '))
   if (!leads || next?.type !== 'code' || !rules.CAPTION.test(text)) return false
   const hasCommands = readCode(next).some(({ kind }) => /command|not understood/.test(kind))
   return hasCommands || rules.OUTPUT_CAPTION.test(text)
@@ -192,7 +192,7 @@ function readText(part: MarkdownPart, place: rules.LineContext): readonly Piece[
     return classifyLine(part, part.line + i, sentence, place)
   })
   const findLine = createLineFinder(text)
-  const spans = [...text.matchAll(/(`+)([^`]+)\1|<code>([^<]+)<\/code>/g)].map((match) => {
+  const spans = [...text.matchAll(/(`{1,20})([^`]+)\1|<code>([^<]+)<\/code>/g)].map((match) => {
     const code = (match[2] ?? match[3] ?? '').replaceAll('\n', ' ').trim().replace(/^\$ /, '')
     const line = part.line + findLine(match.index) - 1
     return { ...classifyLine(part, line, code, 'span'), key: `\`${code}\`` }

@@ -155,7 +155,7 @@ export const PROMPT =
 
 /** Matches placeholders: `<node>`, `{{ node }}`, `path/to/file` and `vault-YYYYMMDD.snap`. */
 export const PLACEHOLDER =
-  /(?<!<)<\p{L}(?:[^<>\n|&;]*[\p{L}\w.])?>|\{\{ *[a-z_]+ *\}\}|\/?\bpath\/to\/[\w./-]+|(?<![%+${\w])[\w.-]*YYYY(?![\w.-]*=)[\w.-]*/gu
+  /(?<!<)<\p{L}(?:[^<>\n|&;]*[\p{L}\w.])?>|\{\{ *[a-z_]+ *\}\}|\/?\bpath\/to\/[\w./-]+|(?<![%+${\w])[\w.-]{0,255}YYYY(?![\w.-]*=)[\w.-]*/gu
 
 /** Maps the language of a code block to the context of its lines that have no prompt. */
 export function classifyLanguage(language: string): LineContext {
