@@ -56,17 +56,18 @@ const byParsers = (cause: RegExp) => ({
 
 const VARIANTS: readonly Variant[] = [
   ['a byte order mark', (text) => `\uFEFF${text}`, byHosts(/\b1: .*byte order mark/)],
-  ['UTF-16', (text) => utf16(`\uFEFF${text.replaceAll('\n', '\r\n')}`), byOthers(/:1: .*UTF-16/)],
-  ['big-endian UTF-16', (text) => utf16(`\uFEFF${text}`).swap16(), byOthers(/:1: .*UTF-16/)],
+  ['UTF-16', (text) => utf16(`\uFEFF${text.replaceAll('\n', '\r\n')}`), byOthers(/\b1: .*UTF-16/)],
+  ['big-endian UTF-16', (text) => utf16(`\uFEFF${text}`).swap16(), byOthers(/\b1: .*UTF-16/)],
   ['CRLF', (text) => text.replaceAll('\n', '\r\n'), { Bash: /:1: .*CRLF/ }],
   [
     'CRLF from line 3 on',
     (text) => text.replaceAll(/(?<=\n.*\n.*)\n/g, '\r\n'),
     { Bash: /:3: .*CRLF/ },
   ],
+  ['CR alone', (text) => text.replaceAll('\n', '\r'), byHosts(/\b1: .*CR/)],
   ['no final line break', (text) => text.trimEnd(), {}],
-  ['Windows-1252', (text) => Buffer.from(text, 'latin1'), byParsers(/:2: .*not valid UTF-8/)],
-  ['UTF-16 without its mark', utf16, { ...byParsers(/:1: .*UTF-16/), Bash: /:1: .*UTF-16/ }],
+  ['Windows-1252', (text) => Buffer.from(text, 'latin1'), byParsers(/\b2: .*not valid UTF-8/)],
+  ['UTF-16 without its mark', utf16, { ...byParsers(/\b1: .*UTF-16/), Bash: /:1: .*UTF-16/ }],
 ]
 
 type Kind = {
@@ -196,7 +197,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
   'a review': {
     file: 'review.md',
     reader: 'only we',
-    text: '# Review\n- Operator: Jürgen <j@example.com>\n\n| Finding | Corrective action | Owner | Due date |\n|-|-|-|-|\n| No page | Für alle | Ada | done |\n',
+    text: '# Review\n- Operator: Jürgen <j@example.com>\n\n| Finding | Corrective\u00A0action | Owner | Due date |\n|-|-|-|-|\n| No page | Für alle | Ada | done |\n',
     read() {
       const { text, wrongEncoding } = readReviewText({ folder: '.' })
       if (wrongEncoding) throw new WrongInput(wrongEncoding)
@@ -232,10 +233,10 @@ const KINDS: Readonly<Record<string, Kind>> = {
   'a server configuration': {
     file: 'vault.hcl',
     reader: 'the server',
-    text: `${HEAD}storage "raft" {\n  path = "/srv/vault"\n}\nlistener "tcp" {\n  address = "0.0.0.0:8200"\n  tls_disable = true\n}\napi_addr = "http://vault-1:8200"\ncluster_addr = "https://vault-1:8201"\ndisable_mlock = true\n`,
+    text: `${HEAD}storage "raft" {\n  path = "/srv/v\\u0061ult"\n}\nlistener "tcp" {\n  address = "0.0.0.0:8200"\n  tls_disable = true\n}\napi_addr = "http://vault-1:8200"\ncluster_addr = "https://vault-1:8201"\ndisable_mlock = true\n`,
     project: { server: { config: 'vault.hcl' } },
     // A dry run would start a server, if this host has Docker.
-    read: () => JSON.stringify(resolveSystem(loadProject('.')).cluster.config),
+    read: () => JSON.stringify(resolveSystem(loadProject('.')).cluster),
     shows: '/srv/vault',
   },
   'a policy': {
@@ -325,6 +326,12 @@ test.for(listKinds(/\.(ya?ml|hcl)$|start\.md/))('%s with a merge conflict', asyn
 test.for<[kind: string, file: string, edit: [string, string], says: string]>([
   ['a project file', 'vault-drill.yaml', ['17min', '“17min”'], 'a typographic quote (U+201C)'],
   ['a project file', 'vault-drill.yaml', ['every', 'e\u00ADvery'], 'invisible character (U+00AD)'],
+  [
+    'a project file',
+    'vault-drill.yaml',
+    ['backups:', 'site: { port: "80" }\nbackups:'],
+    'without quotes',
+  ],
   ['a project file', 'vault-drill.yml', ['', ''], 'rename it to vault-drill.yaml'],
   ['a page', 'start.docx', ['', ''], 'convert it to Markdown'],
 ])('%s in %s, with the edit %j, is refused', async ([name, file, edit, says]) => {

@@ -97,7 +97,7 @@ function readField(
   earlier: Partial<Fields>,
 ): { key?: keyof Fields; value: string; problems: readonly (string | false)[] } {
   const [, label = '', text = ''] = /^([^:]{1,40}):[*_]*(.*)$/s.exec(content) ?? []
-  const name = label.replaceAll(/[*_]/g, '').trim().toLowerCase()
+  const name = simplify(label.replaceAll(/[*_]/g, ''))
   const key = KEYS.find((each) => LABELS[each].toLowerCase() === name)
   const refuse = (why: string) => ({ value: '', problems: [why] })
   if (key === undefined)
@@ -113,9 +113,12 @@ function readField(
   return { key, value, problems: lines.map((_, i) => (i > 0 || addresses.size > 1) && form) }
 }
 
+/** A label that was copied from a web page may have non-breaking spaces. */
+const simplify = (label: string): string => label.replaceAll(/\s/g, ' ').trim().toLowerCase()
+
 /** Returns 0 for another table than ours, whose last column may be missing. */
 function countColumns(titles: readonly string[]): number {
-  const isOurs = titles.every((title, i) => title.toLowerCase() === COLUMNS[i]?.toLowerCase())
+  const isOurs = titles.every((title, i) => simplify(title) === COLUMNS[i]?.toLowerCase())
   return isOurs && titles.length >= COLUMNS.length - 1 ? titles.length : 0
 }
 

@@ -70,6 +70,8 @@ const ESCAPE = /\\([abfnrtv\\"]|[0-7]{3}|x[\da-fA-F]{2}|u[\da-fA-F]{4}|U[\da-fA-
 export function readHcl(text: string): { readonly settings: readonly ConfigSetting[] } {
   if (Buffer.byteLength(text) > hclBytes)
     throw new HclError(1, `the file is larger than ${formatBytes(hclBytes)}`)
+  if (!text.includes('\n') && text.trimEnd().includes('\r') && /(^|\s)(#|\/\/)/.test(text))
+    throw new HclError(1, 'the lines end with CR alone, so no comment ends; save the file with LF')
   const tokens = new Tokens(text, /^(\s|(#|\/\/).*\n)*\{/.test(text) ? JSON_FORM : HCL)
   const settings = readSettings(
     tokens,
@@ -223,7 +225,13 @@ function readValues(tokens: Tokens, name: string, depth: number): Value[] {
 
 /** Unquotes and unescapes a string value. Other values are returned unchanged. */
 export const unquoteHcl = (value: string): string =>
-  value.startsWith('"') ? value.slice(1, -1).replaceAll(/\\(.)/g, '$1') : value
+  value.startsWith('"')
+    ? value
+        .slice(1, -1)
+        .replaceAll(/\\(u[\da-fA-F]{4}|.)/g, (all, rest) =>
+          /^([bfnrt]|u.+)$/.test(rest) ? JSON.parse(`"${all}"`) : rest,
+        )
+    : value
 
 /** Why a line of a configuration cannot be used. */
 export class HclError extends WrongInput {

@@ -151,12 +151,20 @@ function explain(issue: z.core.$ZodIssue, above: KeyPath, shape: Shape): readonl
   if (issue.code !== 'invalid_union') {
     const why = issue.message.replace(/^Invalid (input|option): /, '')
     const isQuoted =
-      issue.code === 'invalid_value' && issue.values.some((each) => String(each) === issue.input)
+      issue.code === 'invalid_value'
+        ? issue.values.some((each) => String(each) === issue.input)
+        : issue.code === 'invalid_type' && issue.expected === findUnquotedType(issue.input)
     return [{ keys, why: isQuoted ? `${why}, without quotes` : why + nameLookalike(issue.input) }]
   }
   // Each union lists a scalar first and a mapping last. Report errors for the form that was used.
   const meant = typeof issue.input === 'object' ? issue.errors.at(-1) : issue.errors[0]
   return (meant ?? []).flatMap((inner) => explain(inner, keys, shape))
+}
+
+/** Returns the type that a text would have without its quotes, if that is a number or a boolean. */
+function findUnquotedType(input: unknown): 'number' | 'boolean' | undefined {
+  if (input === 'true' || input === 'false') return 'boolean'
+  return typeof input === 'string' && /^(0|[1-9]\d{0,14})$/.test(input) ? 'number' : undefined
 }
 
 /** A refused key or value may look right. */

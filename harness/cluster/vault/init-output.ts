@@ -15,4 +15,4 @@ export const extractRootTokens = (printed: string): readonly Secret[] =>
 
 /** Parses a list of secrets: a JSON array, or words separated by spaces, commas or quotes. */
 export const parseSecretList = (text: string): readonly Secret[] =>
-  [...text.matchAll(/[^\s",[\]]+/g)].map(([word]) => new Secret(word))
+  (text.match(/[^\s",[\]]+/g) ?? []).map((word) => new Secret(word))

@@ -69,7 +69,9 @@ export async function readCatalogue(
         if (!builtIn.includes(file)) userScenarios.push(name)
       }
     } catch (error) {
-      broken.push({ file, why: `${formatErrorLine(file, error)}${getErrorMessage(error)}` })
+      const place = new RegExp(`^${RegExp.escape(file)}:\\d+: `)
+      const message = getErrorMessage(error).replace(place, '')
+      broken.push({ file, why: `${formatErrorLine(file, error)}${message}` })
     }
   }
   const found = { scenarios, userScenarios, broken }
