@@ -2,9 +2,17 @@ import chalk from 'chalk'
 import { fitToWidth } from '../lib/columns.ts'
 import { escapeForTerminal } from '../lib/escape.ts'
 
-/** Writes each line to standard output. Control characters are escaped. */
-export function print(...lines: readonly string[]): void {
-  process.stdout.write(lines.map((line) => `${escapeForTerminal(line)}\n`).join(''))
+/**
+ * Writes each line to standard output. Control characters are escaped. Pass a list that grows with a
+ * user's file as one argument, because too many arguments overflow the stack.
+ */
+export function print(...lines: readonly (string | readonly string[])[]): void {
+  process.stdout.write(
+    lines
+      .flat()
+      .map((line) => `${escapeForTerminal(line)}\n`)
+      .join(''),
+  )
 }
 
 /** Prints text for people. In a terminal, no line is wider than the terminal. */

@@ -66,8 +66,8 @@ async function showPlans(project: Project, names: readonly string[], options: Op
   await printWeaknesses(system)
   printInputCaveats(jobs)
   printPlanWarnings(jobs)
-  print(...describeReplacements(jobs.flatMap(({ plan }) => plan.replacements ?? [])))
-  print(...describePlans(system, jobs))
+  print(describeReplacements(jobs.flatMap(({ plan }) => plan.replacements ?? [])))
+  print(describePlans(system, jobs))
   for (const { label, plan } of all.filter((job) => !jobs.includes(job))) {
     printText(`${formatResultWord('error')} ${label}  ${plan.mistake}`)
     process.exitCode = 64

@@ -77,7 +77,7 @@ async function runImport(reference: string, options: Options): Promise<void> {
     return [`${line}`.padStart(5), '  '.repeat(Math.min(depth, 5) - 1) + title, replaces]
   })
   const heading = chalk.bold('Sections with commands, and the procedure that each may replace')
-  if (rows.length > 0 && !choice.reference.includes('#')) print('', heading, ...align(rows))
+  if (rows.length > 0 && !choice.reference.includes('#')) print('', heading, align(rows))
   if (needsSection) {
     print(
       '',
@@ -148,7 +148,7 @@ function printLines({ pieces, procedure: { steps } }: FileImport): void {
 
 function printFindings({ findings }: FileImport, file: string, options: Options): void {
   const section = (title: string, lines: readonly string[]) => {
-    if (lines.length > 0) print('', chalk.bold(title), ...lines)
+    if (lines.length > 0) print('', chalk.bold(title), lines)
   }
   const listed = (stops: boolean) =>
     findings

@@ -72,7 +72,7 @@ function show(name: string, { project, set, on }: Options & { readonly on?: stri
     const commands = maskSecrets(before.join('\n'), secrets).replaceAll(/^/gm, '   ')
     print('', chalk.cyan('Before you start'), commands)
   }
-  for (const step of steps) print('', ...describeStep(step, procedure))
+  for (const step of steps) print('', describeStep(step, procedure))
 }
 
 async function run(name: string, options: Options & { step?: true }) {

@@ -1,5 +1,7 @@
 import { stripVTControlCharacters } from 'node:util'
 import { wrapAnsi } from 'fast-wrap-ansi'
+import { findMax } from './extremes.ts'
+import { memoize } from './memoize.ts'
 
 /**
  * Pads the cells of each row to form columns. Colour codes and empty columns take no space, and the
@@ -8,11 +10,11 @@ import { wrapAnsi } from 'fast-wrap-ansi'
  */
 export function align(rows: readonly (readonly string[])[], widest = 36): readonly string[] {
   const measureCell = (cell = '') => stripVTControlCharacters(cell).length
-  const measureColumn = (column: number) => {
+  const measureColumn = memoize((column: number) => {
     const continued = rows.filter((row) => row.slice(column + 1).some((cell) => cell !== ''))
     const widths = continued.map((row) => measureCell(row[column]))
-    return Math.max(0, ...widths.filter((width) => width <= widest))
-  }
+    return findMax([0, ...widths.filter((width) => width <= widest)])
+  })
   const pad = (cell: string, column: number) => {
     const width = Math.max(measureColumn(column), measureCell(cell))
     return width === 0 ? '' : `${cell}${' '.repeat(width - measureCell(cell))}  `

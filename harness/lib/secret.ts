@@ -34,7 +34,9 @@ export class Secret {
  * secret is masked too, because the program may have created new secrets.
  */
 export function maskSecrets(text: string, known: readonly Secret[] = []): string {
-  const values = known.map((secret) => secret.reveal()).filter((value) => value !== '')
+  const values = known
+    .map((secret) => secret.reveal())
+    .filter((value) => value !== '' && text.includes(value))
   const without = values
     .sort((a, b) => b.length - a.length) // one may contain another
     .reduce((left, value) => left.replaceAll(value, '[secret]'), text)

@@ -95,7 +95,11 @@ function lintVariables(procedure: Procedure, site: RunbookSite): readonly string
     if (goOn !== undefined) jumps.push([i, goOn])
   })
   const inOpening = shared.flatMap(({ assigned }) => assigned.map(({ name }) => name))
-  const problems = jumps.flatMap(([from, { step: next, printed }]) => {
+  // A jump that skips no step is the same path as the first.
+  const paths = jumps.filter(
+    ([from, { step }], i) => i === 0 || (procedure.steps[from]?.number ?? step) < step,
+  )
+  const problems = paths.flatMap(([from, { step: next, printed }]) => {
     const known = new Set([...ENVIRONMENT, ...inOpening])
     return procedure.steps.flatMap(({ number, line, blocks }, i) => {
       if (i >= from && number < next) return []

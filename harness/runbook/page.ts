@@ -57,7 +57,7 @@ function parsePage(markdown: string): readonly PageBlock[] {
   const blocks: PageBlock[] = []
   const nextNumbers: number[] = []
   let containers: readonly Container[] = []
-  let hiding: readonly OpenMarkup[] = []
+  const hiding: OpenMarkup[] = []
   for (const [i, token] of tokens.entries()) {
     const line = (token.map?.[0] ?? 0) + 1
     const place = { line, containers }
@@ -89,8 +89,8 @@ function parsePage(markdown: string): readonly PageBlock[] {
       case 'inline':
       case 'html_block':
         refuseConflict(token.content, line)
-        blocks.push(...readText(token, tokens[i - 1], place))
-        hiding = trackHiding(hiding, listHtml(token).join(''), line)
+        for (const block of readText(token, tokens[i - 1], place)) blocks.push(block)
+        trackHiding(hiding, listHtml(token).join(''), line)
         break
     }
     if (containers.length > nesting)
@@ -228,17 +228,12 @@ const HIDDEN_ELEMENT = /^(script|style|template|textarea|title|noscript|iframe|d
 const VOID_ELEMENT = /^(br|hr|img|input|link|meta|source)$/
 
 /**
- * Returns the markup that hides the blocks after `html`. An HTML block ends at an empty line, but a
+ * Updates the markup that hides the blocks after `html`. An HTML block ends at an empty line, but a
  * browser continues its comments and elements.
  */
-function trackHiding(
-  before: readonly OpenMarkup[],
-  html: string,
-  line: number,
-): readonly OpenMarkup[] {
-  const open = [...before]
+function trackHiding(open: OpenMarkup[], html: string, line: number): void {
   const isInComment = open.at(-1)?.name === '!--'
-  if (isInComment && !html.includes('-->')) return before
+  if (isInComment && !html.includes('-->')) return
   if (isInComment) open.pop()
   const rest = isInComment ? html.slice(html.indexOf('-->')) : html
   const [outside = '', comment] = rest.replaceAll(COMMENT, '').split('<!--')
@@ -249,7 +244,7 @@ function trackHiding(
     // An inner element of the same name is noted too, because the next end tag is its own.
     if (!slash && (at !== -1 || hidesContent(name, attributes))) open.push({ name, line })
   }
-  return comment === undefined ? open : [...open, { name: '!--', line }]
+  if (comment !== undefined) open.push({ name: '!--', line })
 }
 
 function hidesContent(name: string, attributes: string): boolean {

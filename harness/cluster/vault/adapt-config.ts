@@ -85,7 +85,8 @@ export function adaptConfig(
 ): { readonly text: string; readonly replacements: readonly Replacement[] } {
   const { file } = config
   const replacements: Replacement[] = []
-  const context = { config, sandbox, client: listListeners(config)[0] as Listener }
+  const client = listListeners(config)[0] as Listener
+  const context = { config, sandbox, client, mapHostToPeer: createPeerMap(config, sandbox) }
   const adapt = (setting: ConfigSetting, above = '', parent = setting): ConfigSetting[] => {
     const path = `${above}${setting.name === 'backend' ? 'storage' : setting.name}`
     const inside = (block: ConfigSetting) =>
@@ -122,7 +123,10 @@ type Context = {
   readonly config: UserConfig
   readonly sandbox: NodeOverrides
   readonly client: Listener
+  readonly mapHostToPeer: PeerMap
 }
+
+type PeerMap = (host: string) => string | undefined
 
 /** Returns the replacement for a setting, or `undefined` if the rule does not apply. */
 type Replace = (
@@ -283,7 +287,7 @@ function expandRetryJoin(...[join, context]: Parameters<Replace>) {
   const { sandbox } = context
   const { scheme, host, port, isAuto } = parseJoinAddress(join)
   const isLoop = TEMPLATE.test(host) && sandbox.findPeer?.(host) === undefined
-  if (!isAuto && !isLoop) return host && mapHostToPeer(host, context) === undefined ? [] : undefined
+  if (!isAuto && !isLoop) return host && context.mapHostToPeer(host) === undefined ? [] : undefined
   const others = (join.settings ?? []).filter(({ name }) => !/^(auto_join|leader_api)/.test(name))
   const ips = isAuto ? sandbox.peerIps : undefined
   // Pods are contacted by name. An IP address as the server name fails as the real join would.
@@ -300,20 +304,21 @@ function adaptLeaderAddress(...[{ name }, context]: Parameters<Replace>) {
   const { scheme, host, port, isIp } = parseJoinAddress(parent)
   if (host === sandbox.publicHost) return undefined
   const ownPort = port === `:${client.port}` ? `:${sandbox.port}` : port
-  const peer = mapHostToPeer(host, context) ?? host
+  const peer = context.mapHostToPeer(host) ?? host
   const ip = isIp ? sandbox.peerIps?.[sandbox.peers.indexOf(peer)] : undefined
   return [scalar(name, `${scheme}${ip ?? peer}${ownPort}`)]
 }
 
 /** Maps the user's hosts to nodes, one to one. A name that exists in the sandbox is kept. */
-function mapHostToPeer(host: string, { config, sandbox }: Context): string | undefined {
+function createPeerMap(config: UserConfig, sandbox: NodeOverrides): PeerMap {
   const { peers, publicHost, findPeer } = sandbox
   const known = (each: string) =>
     [...peers, publicHost].includes(each) || LOOPBACK.test(each) ? each : findPeer?.(each)
   const hosts = listJoins(config).map((join) => parseJoinAddress(join).host)
   const free = peers.filter((peer) => !hosts.map(known).includes(peer))
   const unknown = [...new Set(hosts)].filter((each) => each && known(each) === undefined)
-  return known(host) ?? free[unknown.indexOf(host)]
+  const assigned = new Map(free.map((peer, i) => [unknown[i], peer]))
+  return (host) => known(host) ?? assigned.get(host)
 }
 
 /** Moves the log of a file audit device to the audit disk. Additional devices get numbered files. */

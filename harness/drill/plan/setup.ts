@@ -65,13 +65,14 @@ export function describeSetup(
 /** Returns the settings, the scripts and the files of an application. */
 function reduceApplication(application: Application, project: Project) {
   const scripts = [application.setup, application.deploy].map((path) => path && scanUserFile(path))
+  const compose = 'compose' in application && readYaml(application.compose)
   const [settings, folder, commands] =
     'compose' in application
       ? [
-          [application.services, readYaml(application.compose)],
+          [application.services, compose],
           dirname(application.compose),
           // Compose reads a Dockerfile without naming it.
-          [...listTexts(readYaml(application.compose)), 'Dockerfile'],
+          [...listTexts(compose), 'Dockerfile'],
         ]
       : [[application.url, application.command], application.folder ?? '.', [application.command]]
   const { parts, listNamed } = describeFolder(folder, project)

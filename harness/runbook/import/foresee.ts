@@ -4,7 +4,6 @@ import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { OperatorHost } from '../../cluster/target.ts'
 import { readUserText } from '../../lib/read-file.ts'
-import { readYamlValues } from '../../lib/yaml.ts'
 import { readBash } from '../bash.ts'
 import { findDeclared, listRetries, RETRY_ADVICE } from '../failures.ts'
 import { listPathParts } from '../files.decide.ts'
@@ -17,7 +16,7 @@ import { findDamagedScripts, findLookalikes, isShellScript, listScripts } from '
 import { applySubstitutions } from '../substitutions.ts'
 import type { UserRunbook } from '../user-runbook.ts'
 import { type ImportFinding, MAX_FINDINGS } from './findings.ts'
-import { findObstacles } from './manifest.ts'
+import { findObstacles, readManifest } from './manifest.ts'
 import { detectKind } from './program.ts'
 
 /**
@@ -124,7 +123,7 @@ export function checkManifest(
   if (path === runbook.project || detectKind(path) !== 'job') return []
   const text = applySubstitutions(readUserText(path), runbook.substitutions).executed
   const locate = (word: string) => text.slice(0, text.indexOf(word)).split('\n').length
-  const objects = readYamlValues(text).flatMap((each) => each ?? [])
+  const { objects } = readManifest(text)
   const kinds = objects
     .filter(({ apiVersion }) => !BUILT_IN_GROUP.test(apiVersion))
     .slice(0, MAX_FINDINGS)

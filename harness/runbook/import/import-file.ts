@@ -150,11 +150,14 @@ function importProgram(
       : { keys: ['runbook', 'environment', 'VAULT_TOKEN'], value: '$(drill-value root-token)' }
     findings.push({ line: 1, says, entry: { ...entry, isOpen: true } })
   }
-  findings.push(...imported.findings, ...foreseeGaps(imported.procedure, runbook, operator))
-  findings.push(...findMissingHosts(imported.procedure, context))
   return {
     ...imported,
-    findings: deduplicateFindings(findings),
+    findings: deduplicateFindings([
+      ...findings,
+      ...imported.findings,
+      ...foreseeGaps(imported.procedure, runbook, operator),
+      ...findMissingHosts(imported.procedure, context),
+    ]),
     sections: [],
     replaces: name,
     needsSection: false,

@@ -2,7 +2,8 @@
 
 import { type Document, isPair, isScalar, LineCounter, visit } from 'yaml'
 import type { PodFacts } from '../../cluster/target.ts'
-import { parseYaml } from '../../lib/yaml.ts'
+import { memoize } from '../../lib/memoize.ts'
+import { convertYaml, parseYaml } from '../../lib/yaml.ts'
 import { type ImportFinding, requireEntry } from './findings.ts'
 
 type Pod = { readonly restartPolicy?: string; readonly volumes?: readonly { name?: string }[] }
@@ -38,12 +39,10 @@ export function findObstacles(
   pods: PodFacts | undefined,
   setup: string,
 ): readonly ImportFinding[] {
-  const lineCounter = new LineCounter()
-  const documents = parseYaml(text, { lineCounter, merge: true })
-  const fields = documents.flatMap((each) => (each.errors[0] ? [] : listFields(each, lineCounter)))
+  const { syntax, fields } = readManifest(text)
   const literal = fields.filter(({ value }) => !String(value).match(VARIABLE))
   return [
-    ...documents.flatMap(checkSyntax),
+    ...syntax,
     ...fields.flatMap(checkSuspension),
     ...fields.flatMap(checkVariables),
     ...literal.flatMap(checkJob),
@@ -52,8 +51,24 @@ export function findObstacles(
   ]
 }
 
-function listFields(document: Document, lines: LineCounter): readonly Field[] {
-  const object = document.toJS() ?? {}
+/** Parses a manifest once. `objects` and `fields` are those of the documents without a syntax error. */
+export const readManifest = memoize((text: string) => {
+  const lineCounter = new LineCounter()
+  const documents = parseYaml(text, { lineCounter, merge: true })
+  const valid = documents.filter(({ errors }) => errors.length === 0)
+  const values = valid.map((document) => convertYaml(document, text))
+  return {
+    syntax: documents.flatMap(checkSyntax),
+    objects: values.flatMap((each) => each ?? []),
+    fields: valid.flatMap((document, i) => listFields(document, values[i] ?? {}, lineCounter)),
+  }
+})
+
+function listFields(
+  document: Document,
+  object: KubernetesObject,
+  lines: LineCounter,
+): readonly Field[] {
   const fields: Field[] = []
   const commands = new Map<unknown, Command>()
   visit(document, {

@@ -48,20 +48,27 @@ export function readCalls(steps: readonly ProcedureStep[], { runbook }: ImportCo
     ...given.map(([name, value]) => ({ name, line: 0, values: [value] })),
     ...scripts.flatMap(({ assigned }) => assigned),
   ]
-  const byName = Map.groupBy(
-    variables.map((variable, order) => ({ ...variable, order })),
-    ({ name }) => name,
-  )
-  const calls = scripts.flatMap(({ step, commands }) =>
-    commands.flatMap(unwrapCommand).flatMap((command): readonly ExpandedCommand[] => {
-      const texts = expandAll(command, byName)
-      return texts.map((all) => ({ ...command, step, all }))
-    }),
+  const byName = new Map<string, Assignment[]>()
+  let order = 0
+  const assign = ({ name, values }: Pick<Variable, 'name' | 'values'>) => {
+    if (!byName.has(name)) byName.set(name, [])
+    byName.get(name)?.push({ name, values, order: order++ })
+  }
+  for (const [name, value] of given) assign({ name, values: [value] })
+  const calls = scripts.flatMap(({ step, commands, assigned }) =>
+    // An assignment is in effect from its own line on.
+    [...assigned, ...commands.flatMap(unwrapCommand)]
+      .sort((a, b) => a.line - b.line)
+      .flatMap((each): readonly ExpandedCommand[] => {
+        if ('words' in each) return expandAll(each, byName).map((all) => ({ ...each, step, all }))
+        assign(each)
+        return []
+      }),
   )
   return { scripts, variables, calls }
 }
 
-type Assignment = Pick<Variable, 'name' | 'line' | 'values'> & { readonly order: number }
+type Assignment = Pick<Variable, 'name' | 'values'> & { readonly order: number }
 
 /** Expands the last assignment first, because its value may refer to earlier ones. */
 function expandAll(
@@ -70,7 +77,7 @@ function expandAll(
 ): readonly string[] {
   let texts: readonly string[] = [[command.name, ...command.words].join(' ')]
   let before = Number.POSITIVE_INFINITY
-  const isInEffect = ({ line, order }: Assignment) => line <= command.line && order < before
+  const isInEffect = ({ order }: Assignment) => order < before
   const maxLength = (texts[0]?.length ?? 0) + MAX_GROWTH
   for (let depth = 0; depth < INPUT_LIMITS.nesting; depth++) {
     const [last] = [...new Set(listReferences(texts.join(' ')))]
@@ -137,16 +144,16 @@ export function findNeeds(
   // A file without a name may run on a real snapshot too, where the sandbox's names do not apply.
   const inSandbox = context.name === undefined || context.name === SNAPSHOT_CHECKS ? [] : calls
   const hasAddress = variables.some(({ name }) => /^(VAULT|BAO)_ADDR$/.test(name))
-  const writes = new Set<string>()
+  const written = new Set<string>()
   const ofNames = inSandbox.flatMap((call) => {
     const findings = [
-      ...checkSecret(call, writes, context),
+      ...checkSecret(call, written, context),
       ...checkBucket(call, context),
       ...checkAddress(call, context),
       ...checkIps(call),
       ...(hasAddress ? [] : checkUnsealHost(call, context)),
     ]
-    if (/ (put|write) /.test(call.all)) writes.add(call.all)
+    if (/ (put|write) /.test(call.all)) for (const path of listPaths(call.all)) written.add(path)
     return findings
   })
   return [...lookalikes, ...ofPrograms, ...ofScripts, ...ofNames]
@@ -257,16 +264,21 @@ function checkProgram(
 const KV =
   /^(?:vault|bao) kv (get|put)(?: -(?:(?:mount|field|format|version) \S+|\S+))* ([\w@./-]+)(?: |$)/
 
+/** Lists each path of a command, and its ends: `-mount=secret a` reads `secret/a`. */
+const listPaths = (command: string): readonly string[] =>
+  [...command.matchAll(/(?<![\w@.-])(?=([\w@./-]{1,500}))/g)].map(([, path = '']) => path)
+
+/** @param written the paths in earlier commands that write */
 function checkSecret(
   { all, line }: ExpandedCommand,
-  earlierWrites: ReadonlySet<string>,
+  written: ReadonlySet<string>,
   { runbook }: ImportContext,
 ) {
   const [, verb, name = ''] = KV.exec(all) ?? []
   const [, mount] = / -mount[= ](\S+)/.exec(all) ?? []
   const path = mount ? `${mount}/${name}` : name
   if (verb !== 'get' || Object.hasOwn(runbook.seeded, path)) return []
-  if (earlierWrites.values().some((write) => write.includes(name))) return []
+  if (written.has(name)) return []
   const [, field = 'value'] = /-field[= ](\S+)/.exec(all) ?? []
   const says = `the sandbox has no secret ${path}. Add it if your cluster has it`
   return requireEntry(line, says, ['server', 'secrets', path], { [field]: 'test' })
