@@ -52,7 +52,11 @@ const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
   'no-provisioning-time': [{}, 'does not include the provisioning'],
   'rpo-assumed': [{}, 'assumes the backup schedule'],
   'no-credit': [{}, 'could have repaired a fault without the procedure'],
-  'fault-healed': [{ fault: 'kill a', afterMs: 3000, by: 'vault-drill' }, 'after 3 s'],
+  'fault-healed': [
+    { fault: 'kill a', afterMs: 3000, by: 'vault-drill' },
+    'ended "kill a" after 3 s',
+  ],
+  'fault-ended': [{ fault: 'kill a', afterMs: 4000 }, 'while the clients were served'],
   'procedure-failed': [{ procedure: 'start.md', number: 2 }, 'start.md stopped at its step 2'],
   'recovered-before-repair': [{ step: 2, text: 'leader killed' }, 'passed before the repair'],
   'worked-around': [{ text: 'the policy shop' }, 'has done to the policy shop'],

@@ -161,6 +161,10 @@ const CAVEATS = {
     ({ fault, afterMs, by }) =>
       `${by} ended "${fault}" after ${formatMs(afterMs)}, so the run does not show how long your team needs to end that fault`,
   ),
+  'fault-ended': setup<{ fault: string; afterMs: number }>(
+    ({ fault, afterMs }) =>
+      `the scenario ended "${fault}" after ${formatMs(afterMs)}, while the clients were served`,
+  ),
   'procedure-failed': narrows<{ procedure: string; number: number }>(
     ({ procedure, number }) => `procedure ${procedure} stopped at its step ${number}`,
     ({ procedure, number }) =>

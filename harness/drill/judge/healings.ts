@@ -162,7 +162,7 @@ export function findUncheckedRepairs(facts: Facts): readonly Doubt[] {
 export function listHealingCaveats(facts: Facts): readonly Caveat[] {
   const { timeline, probes, plan } = facts
   const recoveries = [...facts.recoveries, ...probes.flatMap(({ recovery }) => recovery ?? [])]
-  return timeline.faults.flatMap(({ issued, healed, ...fault }) => {
+  return timeline.faults.flatMap(({ issued, healed, ...fault }): Caveat | [] => {
     if (healed === undefined) return []
     const occasion = findOccasion(healed, facts)
     // A service that flaps has not recovered, even if it works at the instant of the healing.
@@ -170,12 +170,9 @@ export function listHealingCaveats(facts: Facts): readonly Caveat[] {
       ({ from, to }) => from < healed && to + (occasion === 'lasts' ? plan.holdMs : 0) > healed,
     )
     if (occasion === 'error' || (occasion !== 'code' && !isOngoing)) return []
+    const about = { fault: formatFaultName(fault), afterMs: Math.round(healed - issued) }
+    if (!isOngoing) return { code: 'fault-ended', ...about }
     const by = occasion === 'code' ? 'the scenario' : 'vault-drill'
-    return {
-      code: 'fault-healed',
-      fault: formatFaultName(fault),
-      afterMs: Math.round(healed - issued),
-      by,
-    }
+    return { code: 'fault-healed', ...about, by }
   })
 }

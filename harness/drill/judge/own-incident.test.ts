@@ -231,6 +231,16 @@ test.each([
   expect(judge(noOutage(), [failed, checked]).phrases).toEqual(phrases)
 })
 
+test.each([
+  ['that has run it', 11_000, []],
+  ['that began later', 13_500, ['procedure start-nodes stopped at its step 1']],
+])('a procedure fails, and then a check is met %s', (_, from, phrases) => {
+  const failed: Event = { ...step(12_000, 13_000), outcome: 'failed' }
+  const about = { kind: 'fact', title: '', outcome: 'met', saw: '' } as const
+  const checked: Event = { type: 'check', from, at: 14_000, ...about }
+  expect(judge(noOutage(), [failed, checked]).phrases).toEqual(phrases)
+})
+
 describe.each(['clients', 'probe'])('a fault is healed at 20 s, and then the %s', (who) => {
   const END = period(15_000, 'hold')
   const ENDED = 'vault-drill ended "kill a" after 10 s'
@@ -255,6 +265,7 @@ describe.each(['clients', 'probe'])('a fault is healed at 20 s, and then the %s'
       ['the scenario ended "kill a" after 10 s'],
     ],
     ['have recovered already', [REPAIR, ran, END], 19_500, 'met', []],
+    ["have recovered before the scenario's own code", [REPAIR, ran], 19_500, 'met', []],
   ])('%s', (_, events, at, result, phrases) => {
     const down = [10_000, at] as const
     const all = [KILL, healed(10_000, 20_000), ...events, ...(who === 'probe' ? probe(down) : [])]

@@ -134,13 +134,14 @@ export function needsNoProcedure(
 const DEMAND_FAILURE: readonly unknown[] = ['damage-noticed', 'lost-key-noticed', 'fails-safely']
 
 /**
- * Names each procedure that has failed, unless a postcondition has demanded the failure, or the
- * failure has ended the run and so is its headline.
+ * Names each procedure that has failed, unless a postcondition or a check of the scenario has
+ * demanded the failure, or the failure has ended the run and so is its headline.
  */
 export function listFailedProcedures({ events, timeline }: Facts): readonly Caveat[] {
   const isDemanded = (from: number) => {
     const next = ofType(events, 'check').find(({ at }) => at > from)
-    return next?.kind === 'postcondition' && DEMAND_FAILURE.includes(next.id)
+    if (next?.kind === 'postcondition') return DEMAND_FAILURE.includes(next.id)
+    return next?.outcome === 'met' && next.from !== undefined && next.from <= from
   }
   const failed = timeline.steps.filter(
     ({ outcome, from }) => outcome === 'failed' && !isDemanded(from),

@@ -207,12 +207,13 @@ async function check(
   expected: unknown,
   find: () => unknown,
 ): Promise<boolean> {
+  const from = events.clock.now()
   const found = await Promise.try(find).catch((error: unknown) => {
     signal.throwIfAborted()
     return decide.describeFailure(error)
   })
   const event = decide.check(title, expected, found)
-  events.add(event)
+  events.add({ ...event, from })
   return event.outcome === 'met'
 }
 

@@ -154,6 +154,8 @@ const CheckResult = z.strictObject({
   hint: z.string().optional(),
   procedure: z.string().optional(),
   fault: z.number().optional(),
+  /** When a check of the scenario began, whose function may run a procedure. */
+  from: Ms.optional(),
   /** Set if the check was missed because no response came: how long it waited. */
   waitedMs: Ms.optional(),
   /** The number of storage entries compared, and how many differ on the worst replica. */
