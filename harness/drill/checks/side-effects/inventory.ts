@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto'
+import { randomUUID, X509Certificate } from 'node:crypto'
 import {
   createKmsClient,
   createS3Client,
@@ -204,12 +204,23 @@ async function readEntries(api: VaultApi): Promise<Items> {
     if (collection === undefined) continue
     for (const folder of [collection.folder, ...(OTHER_FOLDERS[type] ?? [])]) {
       for (const name of await listKeys(api, `${url}${folder}`)) {
-        const path = `${url}${folder}/${name}`
+        const known = type === 'pki' ? await namePkiItem(api, url, folder, name) : name
+        const path = `${url}${folder}/${known}`
         entries[path] = type === 'transit' ? decide.transitKey(await get(api, path)) : {}
       }
     }
   }
   return entries
+}
+
+/** An import gives an issuer or a key a new ID, so what its certificate shows identifies it. */
+async function namePkiItem(api: VaultApi, url: string, folder: string, id: string) {
+  if (folder === 'issuers') {
+    const { certificate } = await get<{ certificate: string }>(api, `${url}issuer/${id}`)
+    return new X509Certificate(certificate).serialNumber
+  }
+  if (folder !== 'keys') return id
+  return (await get<{ subject_key_id?: string }>(api, `${url}key/${id}`)).subject_key_id ?? id
 }
 
 /** Lists all objects as `BUCKET/KEY`. An object whose current version is deleted is absent. */
