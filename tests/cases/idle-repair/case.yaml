@@ -20,5 +20,6 @@ runs:
           "async ({ vault }) => {\n      if (shop.secret_id) return",
         ]
     command: run ./lockout.scenario.ts
+    alone: true # a busy host would cause a second attempt
     result: inconclusive
     prints: [could not repeat the scenario on a new cluster]
