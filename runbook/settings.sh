@@ -82,7 +82,8 @@ restorers=                        # If set, backups are encrypted for this GPG r
 primary_terraform=~/vault-infrastructure
 terraform_dependents=             # These change with a host: 'aws_route53_record.vault["{host}"]'
 
-# The region for a failover. Each region's load balancer has the DNS name lb.REGION.ZONE.
+# The region for a failover, which the weekly check tests. Empty secondary_region if you have none.
+# Each region's load balancer has the DNS name lb.REGION.ZONE.
 secondary_region={{secondRegion}}
 secondary_bucket={{secondBucket}}
 secondary_nodes='west-1 west-2 west-3'

@@ -31,6 +31,7 @@ const ENVIRONMENT = {
   VAULT_NODE_SCHEME: 'http',
   VAULT_PUBLIC_ADDR: 'http://127.0.0.1:8200',
   VAULT_TRANSIT_ADDR: 'https://seal:8443',
+  VAULT_SANDBOX_REGIONS: '1',
   db: FIRST,
 }
 

@@ -123,7 +123,7 @@ export type CapabilityTable<Cluster> = {
   readonly regions: {
     /** The region of this cluster's nodes. */
     readonly own: Region
-    /** The ID of the seal's KMS key, which is the same in both regions. */
+    /** The ID of the seal's original KMS key, which is the same in both regions. */
     readonly sealKeyId: string
     /** The DNS server's address, and a map from each IP address in its records to its load balancer. */
     readonly dns: {

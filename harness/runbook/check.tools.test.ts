@@ -1,7 +1,8 @@
 /** The guards of the built-in runbook: its program `check`, start.sh and the job that deletes local copies. */
 
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { hash } from 'node:crypto'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
@@ -438,8 +439,74 @@ test.each<[string, string, World, RegExp]>([
   ['stops without the Helm values', 'export platform=kubernetes values=missing.yaml', [], /STOP: missing.yaml is missing/],
   ['names all problems at once', '', [...token(1), ['haproxy.cfg', null]], /STOP: your token expires.*\nSTOP: .* cannot block/],
 ])('the weekly check %s', async (_, before, world, expected) => {
-  const commands = `${takenAt(TAKEN_SECONDS)}\n${before}\ncheck ready`
+  const commands = `${takenAt(TAKEN_SECONDS)}\nsecondary_region=\n${before}\ncheck ready`
   expect(await type(commands, [...world, ...READY])).toMatch(expected)
+})
+
+const ago = (days: number) =>
+  new Date(Date.now() - hours(24 * days))
+    .toISOString()
+    .replaceAll(/[-:]|\..*/g, '')
+    .replace('T', '-')
+
+/** The name of a backup that is this many minutes old. */
+const named = (minutes: number) => `vault-snapshot-${ago(minutes / 1440)}.snap`
+const NEWEST = named(0)
+const [RECENT, LATE, OLD] = [named(55), named(65), named(300)]
+const REPLICA = snapshot('vault-awskms')
+const replicas = (...keys: readonly string[]): World => [
+  ['list-objects-v2 --bucket \\S+-dr ', { Contents: keys.map((Key) => ({ Key })) }],
+]
+const originals = (...keys: readonly string[]): World => [
+  ['^us-east-1 .*list-objects-v2', { Contents: keys.map((Key) => ({ Key })) }],
+]
+const replication = (ReplicationStatus?: string): World => [
+  ['^us-east-1 .*head-object', { ReplicationStatus }],
+]
+const inSecondary = (keyId: string, KeyMetadata: object | null): World => [
+  [`^us-west-2 .*describe-key --key-id ${keyId}`, KeyMetadata && { KeyMetadata }],
+]
+/** A secondary region that has the backups, except for one that is on its way. */
+const REPLICATED: World = [
+  ...originals(OLD, NEWEST),
+  ...replicas(OLD),
+  ...replication('PENDING'),
+  ['s3 cp', { copies: REPLICA }],
+  ['head-object', { Metadata: { sha256: hash('sha256', readFileSync(REPLICA)) } }],
+  ['describe-key', { KeyMetadata: { KeyId: 'mrk-new', KeyState: 'Enabled' } }],
+]
+
+// biome-ignore format: one row in each line
+test.each<[string, string, World, RegExp]>([
+  ['verifies the newest replica', '', [...replicas(OLD, NEWEST), ...replication('COMPLETED')], /replica.snap is good.* 0 h \d min ago.*exit 0/s],
+  ['accepts a lag of 55 min', '', originals(OLD, RECENT, NEWEST), /5 h \d min ago.*us-west-2 has a good backup.*exit 0/s],
+  ['stops at a lag of 65 min', '', originals(OLD, LATE, NEWEST), /STOP: in us-west-2, the replication .* 6\d min behind/],
+  ['stops at once if no rule covers the backup', '', replication(), /STOP: .* will not get .* is not set/],
+  ['stops at once at a failed replication', '', replication('FAILED'), /STOP: .* will not get .* is FAILED/],
+  ['stops at a rule for another bucket', '', replication('COMPLETED'), /STOP: .* will not get .* is COMPLETED/],
+  ['accepts a rule without the manual backups', '', [...originals(OLD, `manual/${NEWEST}`), ...replication()], /exit 0/],
+  ['stops before the first replica', '', replicas(), /STOP: .* has no backup yet/],
+  ['says what a site without one must set', '', [['--bucket \\S+-dr ', null]], /STOP: .* empty secondary_region=/],
+  ['stops at a replica with other bytes', '', [['s3 cp', { copies: snapshot('openbao-shamir') }]], /STOP: in us-west-2, the download .* is not the file/],
+  ['stops without the key of the replica', '', inSecondary('arn', null), /STOP: in us-west-2, replica.snap cannot be decrypted/],
+  ['stops at an alias of the old key', '', inSecondary('alias/vault-unseal', { KeyId: 'mrk-old', KeyState: 'Enabled' }), /STOP: in us-west-2, .* points to the key mrk-old/],
+  ['stops at a disabled key', '', inSecondary('alias/vault-unseal', { KeyId: 'mrk-new', KeyState: 'Disabled' }), /STOP: in us-west-2, the KMS key .* is Disabled/],
+  ['stops without the key of the backup job', '', inSecondary('alias/vault-backup', null), /STOP: in us-west-2, aws has failed/],
+  ['only warns after a failover', 'region=$secondary_region', replicas(), /WARNING: the secondary region serves.*exit 0/s],
+])('in the secondary region, the weekly check %s', async (_, before, world, expected) => {
+  const commands = `${takenAt(TAKEN_SECONDS)}; echo ${NEWEST} > backup-name\n${before}\ncheck ready`
+  expect(await type(commands, [...world, ...REPLICATED, ...READY])).toMatch(expected)
+})
+
+test('no failback begins while the regions have different keys', async () => {
+  const world: World = [
+    ...inSecondary('alias', { KeyId: 'mrk-newer', KeyState: 'Enabled' }),
+    ['^dig', '10.0.0.1'],
+    ...REPLICATED,
+  ]
+  expect(await type('date > $copies/failed-over; check may fail-back', world)).toMatch(
+    /^STOP: .* points to the key mrk-newer/,
+  )
 })
 
 /** A cluster whose connection `app` has this connection string, and whose login is locked. */
@@ -553,12 +620,6 @@ test('the files of an old attempt are kept, and are not resumed unasked', async 
   )
   expect(printed).toMatch(/STOP: .*13 h old.*\nbad.snap/s)
 })
-
-const ago = (days: number) =>
-  new Date(Date.now() - hours(24 * days))
-    .toISOString()
-    .replaceAll(/[-:]|\..*/g, '')
-    .replace('T', '-')
 
 test('the host keeps three local copies, and every file that the job has not written', async () => {
   const own = [4, 3, 2, 1, -9].map((days) => `runbook-copy-${ago(days)}.snap`)

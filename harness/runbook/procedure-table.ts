@@ -19,8 +19,9 @@ type Role = 'backup' | 'restore' | 'restore-in-place' | 'restore-secrets' | 'sta
  * - `backup-history`: older backups beside the newest, so that it has to choose the right one
  * - `deleted-folder`: the variable `under`, which defaults to the folder that a fault has deleted
  * - `bucket`: backups in S3; only the built-in page has this need
+ * - `replicas`: the backups have reached the second region, if the cluster has one
  */
-type Need = 'peers' | 'new-hosts' | 'backup-history' | 'deleted-folder' | 'bucket'
+type Need = 'peers' | 'new-hosts' | 'backup-history' | 'deleted-folder' | 'bucket' | 'replicas'
 
 type Row<Condition extends string> = {
   readonly role?: Role
@@ -109,7 +110,7 @@ const TABLE = {
 
   'after-restore': { needs: ['bucket'], postcondition: ['revocations-repeated', 'roles-unlocked'] },
   'audit-blocked': { postcondition: ['writes-succeed'] },
-  'check-readiness': { needs: ['bucket'], postcondition: ['newest-backup-tested'] },
+  'check-readiness': { needs: ['bucket', 'replicas'], postcondition: ['newest-backup-tested'] },
   'generate-root-token': {
     postcondition: ['root-token-generated'],
     changes: ['changes policies oncall', 'adds root-tokens'],

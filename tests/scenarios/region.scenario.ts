@@ -2,6 +2,7 @@ import { buffer } from 'node:stream/consumers'
 import {
   type Drill,
   incident,
+  noLostWrites,
   regionLost,
   rpo,
   rto,
@@ -10,7 +11,12 @@ import {
   step,
   wait,
 } from 'vault-drill'
+import { createKmsClient, createS3Client } from '../../harness/cluster/aws/aws.ts'
+import { getBucket, listStored } from '../../harness/cluster/backup-store.ts'
+import { nameRegion, SECOND_REGION } from '../../harness/cluster/regions.ts'
 import { PATH } from '../../harness/cluster/shell.ts'
+import { fetchSnapshot } from '../../harness/cluster/snapshot/from-server.ts'
+import { describeKmsKey } from '../../harness/drill/faults/aws.ts'
 import { type InternalDrill, withInternals } from '../../harness/drill/session/drill-api.ts'
 import { minutes } from '../../harness/lib/time.ts'
 import { openSnapshot } from '../../harness/sandbox/synthetic/barrier.ts'
@@ -66,6 +72,75 @@ export default {
       step('failback', withInternals(failBackSlowly), { uses: [runbook('region-failback')] }),
     ],
   }),
+
+  'weekly-check': scenario('The weekly check verifies the second region, and accepts its lag', {
+    ...common,
+    objectives: [noLostWrites()],
+    steps: [
+      runbook('backup'),
+      runbook('check-readiness'),
+      runbook('backup'),
+      step('the newest backup is on its way', withInternals(checkDuringLag)),
+      step('the replica is damaged, and the alias has another key', withInternals(checkBroken)),
+    ],
+  }),
+
+  'key-replaced': scenario('A failover after rotate-kms-key seals the cluster with the new key', {
+    ...common,
+    objectives: [rto()],
+    steps: [
+      runbook('rotate-kms-key'),
+      runbook('backup'),
+      incident(regionLost(), {
+        repair: [
+          runbook('region-failover', { values: { ttl: '10' } }),
+          step('the second region serves the clients', (drill) => drill.served()),
+          step('its snapshots need only the new key', withInternals(checkSealKey)),
+        ],
+      }),
+    ],
+  }),
+}
+
+/** Returns `passed`, or the error. Unlike `runProcedure`, the operator lets no backup arrive first. */
+async function runWeeklyCheck(drill: InternalDrill): Promise<string> {
+  const operator = await drill.operator()
+  return operator.run('check-readiness').then(() => 'passed', String)
+}
+
+async function checkDuringLag(drill: InternalDrill): Promise<void> {
+  const { cluster, check } = drill
+  using s3 = await createS3Client(cluster.data.awsUrl)
+  await check('the weekly check', 'passed', () => runWeeklyCheck(drill))
+  await check('the replication of the backups', ['COMPLETED', 'PENDING'], async () =>
+    Array.fromAsync(await listStored(cluster), async ({ path: Key }) => {
+      return (await s3.headObject({ Bucket: getBucket(cluster), Key })).ReplicationStatus
+    }),
+  )
+}
+
+async function checkBroken(drill: InternalDrill): Promise<void> {
+  const { cluster, check } = drill
+  cluster.isReusable = false
+  using kms = await createKmsClient(cluster.data.awsUrl, nameRegion(SECOND_REGION, cluster.names))
+  const TargetKeyId = (await kms.createKey({})).KeyMetadata?.KeyId
+  await kms.updateAlias({ AliasName: cluster.names.kmsAlias, TargetKeyId })
+  await (await listStored(cluster.need('regions').second())).at(-1)?.damage()
+  const said = await runWeeklyCheck(drill)
+  for (const stop of ['replica.snap is damaged', `points to the key ${TargetKeyId}`]) {
+    await check('the weekly check says', stop, () => (said.includes(stop) ? stop : said))
+  }
+}
+
+async function checkSealKey({ cluster, check }: InternalDrill): Promise<void> {
+  const regions = cluster.need('regions')
+  const { http } = regions.second().vault('balancer')
+  const { snapshot } = await fetchSnapshot(http, cluster.data.rootToken)
+  const names = { [regions.sealKeyId]: 'old' }
+  names[(await describeKmsKey(cluster))?.KeyId ?? ''] ??= 'new'
+  await check({ id: 'sealed-with-new-key', title: 'the KMS keys of a snapshot' }, ['new'], () =>
+    snapshot.seal?.keyIds.map((arn) => names[arn.replace(/.*\//, '')] ?? arn),
+  )
 }
 
 /**

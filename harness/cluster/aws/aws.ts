@@ -1,10 +1,8 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { fetchDirect } from '../../lib/http.ts'
 import { minutes } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import type { ClusterOptions } from '../../spec/cluster-options.ts'
 import { BACKUP_KEY, type SiteNames } from '../../spec/site-names.ts'
-import { isArchiveClass } from '../backups.ts'
 import type { ScriptRunner } from '../shell.ts'
 
 /**
@@ -97,7 +95,8 @@ export async function waitForAws(endpoint: string, signal?: AbortSignal): Promis
 
 /**
  * Creates the auto-unseal key, the backup key and the bucket. Returns the ID of the auto-unseal
- * key. A second region gets its own bucket and backup key, and a replica of the auto-unseal key.
+ * key. A second region gets its own bucket, backup key and aliases, and a replica of the
+ * auto-unseal key.
  */
 export async function prepareAccount(
   endpoint: string,
@@ -144,34 +143,6 @@ export async function emptyBucket(endpoint: string, bucket: string): Promise<voi
   const { Versions = [], DeleteMarkers = [] } = await s3.listObjectVersions(at)
   for (const { Key, VersionId } of [...Versions, ...DeleteMarkers]) {
     if (Key && VersionId) await s3.deleteObject({ ...at, Key, VersionId })
-  }
-}
-
-/**
- * Copies the backups stored before `untilMs` to the second region, as S3 replication does. LocalStack
- * accepts a replication configuration but copies nothing.
- */
-export async function copyBackups(endpoint: string, names: SiteNames, untilMs: number) {
-  const { bucket } = names
-  const [, second] = listRegionNames(names)
-  using kms = await createKmsClient(endpoint, second)
-  using s3 = await createS3Client(endpoint, second)
-  const { KeyMetadata } = await kms.describeKey({ KeyId: getBackupKey(names) })
-  const { Contents = [] } = await s3.listObjectsV2({ Bucket: bucket })
-  // S3 replicates no archived object.
-  const readable = Contents.filter(({ StorageClass }) => !isArchiveClass(StorageClass))
-  const stored = readable.map(({ Key = '', LastModified }) => ({ Key, at: Number(LastModified) }))
-  const copied = stored.filter(({ at }) => at <= untilMs).sort((a, b) => a.at - b.at)
-  for (const [i, { Key, at }] of copied.entries()) {
-    // Replicas keep their order of modification, and S3's times have a resolution of one second.
-    if (at > (copied[i - 1]?.at ?? at)) await sleep(1000)
-    await s3.copyObject({
-      Bucket: nameReplicaBucket(bucket),
-      Key,
-      CopySource: `${bucket}/${encodeURIComponent(Key)}`,
-      ServerSideEncryption: 'aws:kms',
-      SSEKMSKeyId: KeyMetadata?.Arn,
-    })
   }
 }
 

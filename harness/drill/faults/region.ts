@@ -1,4 +1,5 @@
-import { copyBackups, nameReplicaBucket } from '../../cluster/aws/aws.ts'
+import { nameReplicaBucket } from '../../cluster/aws/aws.ts'
+import { replicateBackups } from '../../cluster/aws/replication.ts'
 import { type Duration, parseMs } from '../../lib/time.ts'
 import { NotYet, pause } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind, type PlannedFault } from './fault.ts'
@@ -42,9 +43,8 @@ export const REGION_LOST: FaultKind<'balancer'> = {
     // Otherwise the drill's own speed would decide whether the newest backup has arrived.
     if (lagMs <= USUAL_LAG_MS) await pause(lagMs)
     const until = Date.now() - lagMs
-    // Nothing reads the second bucket while the primary region is up, so it is filled only now.
     const { awsUrl, options } = cluster.data
-    if (options.secondRegion) await copyBackups(awsUrl, cluster.names, until)
+    if (options.secondRegion) await replicateBackups(awsUrl, cluster.names, until)
     await HOSTS.prepare?.(cluster, fault)
   },
   async inject(cluster, fault) {
@@ -73,7 +73,7 @@ export const REGION_LOST: FaultKind<'balancer'> = {
  * Makes the primary region unreachable: nodes, load balancer, KMS and S3. A repair can only fail
  * over to the second region. Needs `balancer`.
  * @param settings `lag`: the replication lag of backups, 1 s by default. Newer backups
- *   are missing in the second region (`cluster.secondRegion`).
+ *   are missing in the second region (`cluster.secondRegion`), unless `check-readiness` has run since.
  * @throws {WrongInput} for an unknown setting or an invalid lag
  * @example fault: regionLost({ lag: '5min' })
  */

@@ -1,11 +1,12 @@
 import { addAbortListener } from 'node:events'
+import { replicateBackups } from '../../cluster/aws/replication.ts'
 import { minutes, seconds } from '../../lib/time.ts'
 import { pause } from '../../lib/until.ts'
 import { findProcedure, getProcedureOrigin } from '../../runbook/find-procedure.ts'
 import type { ProcedureOptions } from '../../runbook/operator.ts'
 import { describeSite } from '../../runbook/prepare-host.ts'
 import type { Procedure, ProcedureStep } from '../../runbook/procedure.ts'
-import { hasRole } from '../../runbook/procedure-table.ts'
+import { hasNeed, hasRole } from '../../runbook/procedure-table.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import { type ProcedureRun, prepareChecks } from '../checks/postconditions/condition.ts'
@@ -59,6 +60,7 @@ export class Procedures {
     const { procedure, values } = this.#resolve(written, options)
     signal.throwIfAborted()
     const operator = await context.operator.open()
+    await this.#provideReplicas(procedure)
     const faults = this.#faults.beginProcedure()
     context.commands.push(toRunbookCommand(procedure, values))
 
@@ -119,6 +121,14 @@ export class Procedures {
       const options = { runbook, site: plan.site, values, stop, trustsScripts: true }
       return obstacles.during('procedure', () => operator.run(procedure, options))
     })
+  }
+
+  /** Copies the pending backups for a procedure that reads them. During a fault, none arrives. */
+  async #provideReplicas(procedure: string): Promise<void> {
+    const { cluster, overhead } = this.#context
+    const isNeeded = cluster.can.regions && hasNeed(procedure, 'replicas')
+    if (!isNeeded || this.#faults.active.length > 0) return
+    await overhead.include(() => replicateBackups(cluster.data.awsUrl, cluster.names))
   }
 
   /** Returns the name and the variables of a procedure. @throws if its step does not declare it */

@@ -418,13 +418,10 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     plugin: File | undefined,
     token: Secret | undefined,
   ): string {
-    const { run, product, version, sealKeyId, transit } = this.data
+    const { run, product, version, transit } = this.data
     const region = nameRegion(getHostRegion(node), this.names)
-    // The first region uses the key's alias, so that the key can be replaced.
-    const kms = {
-      keyId: getHostRegion(node) === FIRST_REGION ? this.names.kmsAlias : sealKeyId,
-      region,
-    }
+    // Each region has its own alias, so that the key can be replaced.
+    const kms = { keyId: this.names.kmsAlias, region }
     const peers = listRegionNodes(getHostRegion(node), this.names)
     const overrides = {
       product,
@@ -490,6 +487,7 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
         ...this.#role.cli,
         ...this.siteEnvironment,
         ...buildNetworkEnvironment(this.names),
+        VAULT_SANDBOX_REGIONS: options.secondRegion ? '2' : '1',
         ...(options.database && {
           db: `postgresql://${DATABASE_ADMIN.join(':')}@${this.container('database').name}/app`,
         }),

@@ -7,6 +7,7 @@ import {
   REQUEST_LOG_HOOK,
   waitForAws,
 } from '../../cluster/aws/aws.ts'
+import { addReplicationRule, REPLICATION_HOOK } from '../../cluster/aws/replication.ts'
 import { type ClusterData, resolveSiteNames } from '../../cluster/cluster.ts'
 import {
   initializeLeader,
@@ -271,7 +272,10 @@ export async function startAws(
     .withEnvironment(buildLocalStackEnvironment(cluster, s3Port))
     .withEnvironment(tls ? { CUSTOM_SSL_CERT_PATH: S3_CERTIFICATE } : {})
     .withCopyContentToContainer(files)
-    .withCopyFilesToContainer([REQUEST_LOG_HOOK])
+    .withCopyFilesToContainer([
+      REQUEST_LOG_HOOK,
+      ...(cluster.secondRegion ? [REPLICATION_HOOK] : []),
+    ])
     .withWaitStrategy(Wait.forLogMessage('Ready.'))
     .withStartupTimeout(90_000)
     .start()
@@ -282,6 +286,7 @@ export async function startAws(
   // The log shows that LocalStack has started, but not that this host can reach it.
   await waitForAws(awsUrl, signal)
   const sealKeyId = await prepareAccount(awsUrl, resolveSiteNames(cluster), cluster.secondRegion)
+  if (cluster.secondRegion) await addReplicationRule(awsUrl, resolveSiteNames(cluster))
   return { awsUrl, sealKeyId }
 }
 

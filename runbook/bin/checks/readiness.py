@@ -2,7 +2,7 @@
 import os, re
 from pathlib import Path
 
-from . import backups, clients, cluster, credentials, infrastructure
+from . import backups, clients, cluster, credentials, infrastructure, regions
 from .cluster import IN_KUBERNETES, NODES, Stop, for_each, note, require, select, setting
 from .command import command
 from .progress import done, is_written
@@ -90,7 +90,7 @@ def ready():
     of_platform = [require_release] if IN_KUBERNETES else [lambda: done('planned'), require_instances, require_balancer]
     problems = []
     for check in [require_current_backup, require_token, require_peers, require_write, seal, credentials.require_all_protected,
-                  require_servers, *of_platform, require_upload_time]:
+                  require_servers, *of_platform, require_upload_time, *regions.list_checks()]:
         try:
             check()
         except Stop as why:

@@ -5,7 +5,7 @@ Both note the progress of a procedure in its working directory, so that no step 
 import os, shutil, time
 from pathlib import Path
 
-from . import backups, clients, cluster, credentials, diagnoses, infrastructure, nodes, upgrades
+from . import backups, clients, cluster, credentials, diagnoses, infrastructure, nodes, regions, upgrades
 from .cluster import IN_KUBERNETES, NODES, require, select, setting
 from .command import COMMANDS, Group, command
 from .progress import done, forget, has_text, is_written, listed, not_done, record
@@ -188,7 +188,7 @@ COMMANDS['may'] = Group('Checks that a step is safe now, and that the steps befo
     # Regions
     'fail-over': lambda: (infrastructure.require_address(), infrastructure.may_fail_over()),
     'switch-dns': may_switch_dns,
-    'fail-back': lambda: (done(FAILED_OVER), infrastructure.require_address(), seal()),
+    'fail-back': lambda: (done(FAILED_OVER), infrastructure.require_address(), regions.require_same_key(), seal()),
     'save-primary': lambda: done('closed'),
     'close-secondary': lambda: (done('closed'), require_primary_saved()),
     'save-secondary': lambda: (done('closed'), nodes.is_('secondary-balancer', 'closed'), forget('backup.json')),
@@ -321,7 +321,7 @@ COMMANDS['until'] = Group('Waits until the command before it has taken effect, a
 FILES = ('backup-name version-id download backup.snap backup.json plan.txt planned replace.plan init.json new-token part begun closed loaded '
          'restarted leases-removed unlocked restored survivors peers.json fenced copied elected to-replace replaced damage deleted '
          'attempt.json result.json verification stored in-force promoted before blocked staging primary-disks '
-         'new-key old-leader root-attempt.json root-result.json root-replaced rotated').split()
+         'old-key other-regions new-key old-leader root-attempt.json root-result.json root-replaced rotated').split()
 KEPT = {'restore-in-place': {'bad.snap': 'bad'}, 'region-failback': {'backup.snap': 'failback', 'primary.snap': 'primary'}}
 
 

@@ -80,6 +80,17 @@ testDecision(decide.sealKeysReplaced, [
   ],
 ])
 
+const SEAL_KEYS = ['arn:aws:kms:us-east-1:1:key/mrk-new']
+
+testDecision(decide.aliasFollows, [
+  ['it points to a replica of the key', [SEAL_KEYS, 'us-west-2', 'mrk-new'], undefined],
+  [
+    'it points to the old key',
+    [SEAL_KEYS, 'us-west-2', 'mrk-old'],
+    new Error('the alias in us-west-2 points to mrk-old, so a failover would seal with that key'),
+  ],
+])
+
 testDecision(decide.kmsKeyEnabled, [
   ['it is enabled', ['alias/a', 'Enabled'], 'alias/a'],
   ['it is disabled', ['alias/a', 'Disabled'], new Error('the key is in the state Disabled')],

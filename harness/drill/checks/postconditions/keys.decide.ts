@@ -57,6 +57,14 @@ export function sealKeysReplaced(before: readonly string[], now: readonly string
   if (kept) throw new Error(`the root key is still encrypted with ${kept}`)
 }
 
+/** Checks that a region's alias points to a key of the seal. `keys` are ARNs of another region. */
+export function aliasFollows(keys: readonly string[], region: string, target: string | undefined) {
+  if (keys.some((key) => key.endsWith(`/${target}`))) return
+  throw new Error(
+    `the alias in ${region} points to ${target}, so a failover would seal with that key`,
+  )
+}
+
 /** A key whose deletion was cancelled is still disabled, so only `Enabled` counts. */
 export function kmsKeyEnabled(alias: string, state: string | undefined): string {
   if (state !== 'Enabled') throw new Error(`the key is in the state ${state}`)

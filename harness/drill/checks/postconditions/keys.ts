@@ -5,6 +5,7 @@ import {
 } from '../../../cluster/aws/aws.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
 import { restartNode } from '../../../cluster/form-cluster.ts'
+import { nameRegion, SECOND_REGION } from '../../../cluster/regions.ts'
 import { fetchSnapshot } from '../../../cluster/snapshot/from-server.ts'
 import { ignoreStatus } from '../../../cluster/vault/api.ts'
 import { generateRootToken } from '../../../cluster/vault/root-token.ts'
@@ -78,10 +79,18 @@ export const KMS_KEY_REPLACED: Condition = {
       const before = await sample()
       const now = await observe(cluster, signal, () => findSealKeys(cluster))
       decide.sealKeysReplaced(before, now)
+      if (cluster.can.regions) await checkSecondAlias(cluster, now)
       const node = await withoutKeys(cluster, before, () => restartOneNode(context, signal))
       return `${node} has unsealed with ${now.join(', ')}`
     }
   },
+}
+
+async function checkSecondAlias({ data, names }: Cluster, keys: readonly string[]): Promise<void> {
+  const region = nameRegion(SECOND_REGION, names)
+  using kms = await createKmsClient(data.awsUrl, region)
+  const { KeyMetadata } = await kms.describeKey({ KeyId: names.kmsAlias })
+  decide.aliasFollows(keys, region, KeyMetadata?.KeyId)
 }
 
 /** Returns the KMS keys that encrypt the root key in storage. Only a snapshot shows them. */

@@ -20,7 +20,7 @@ const SKIPPED = [
 const SKIPPED_IN_AWS = [
   // The inventory compares objects, buckets, keys, aliases and the key shares.
   /^(\w+Objects?(?!Lock)\w*|\w*Upload\w*|(Create|Delete)Bucket|PutBucketVersioning)\b/,
-  /^((Create|Enable|Disable)Key|\w+KeyDeletion|\w+Alias)\b/,
+  /^((Create|Replicate|Enable|Disable)Key|\w+KeyDeletion|\w+Alias)\b/,
   new RegExp(` ${KEY_SHARES_SECRET}$`),
   // These store nothing.
   /^(\w*Encrypt|Generate\w+|Sign|Assume\w+)\b/,
