@@ -509,6 +509,18 @@ test('no failback begins while the regions have different keys', async () => {
   )
 })
 
+test.each(['aws-cn', 'aws-us-gov'])(
+  'a snapshot needs its key in the partition %s',
+  async (partition) => {
+    const arn = `arn:${partition}:kms:a-1:1:key/mrk-${'0'.repeat(32)}`
+    const save = `echo 'core/seal-config {"type":"awskms"} ${arn}' | tee meta.json state.bin > SHA256SUMS.sealed
+    sha256sum meta.json state.bin > SHA256SUMS; tar -czf a meta.json state.bin SHA256SUMS*`
+    expect(await type(`${save}; check snapshot a`, key('Disabled'))).toContain(
+      `without the KMS key arn:${partition}:kms:`,
+    )
+  },
+)
+
 /** A cluster whose connection `app` has this connection string, and whose login is locked. */
 const connection = (connection_url: string, plugin = 'postgresql'): World => [
   ...HEALTHY,

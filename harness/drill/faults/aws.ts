@@ -111,7 +111,7 @@ const KEY_PENDING_DELETION: FaultKind = {
 export async function describeKmsKey({ data, names }: Cluster, KeyId = names.kmsAlias) {
   using kms = await createKmsClient(
     data.awsUrl,
-    /^arn:aws:kms:([^:]+)/.exec(KeyId)?.[1] ?? data.options.names?.region,
+    /^arn:[^:]+:kms:([^:]+)/.exec(KeyId)?.[1] ?? data.options.names?.region,
   )
   return (await kms.describeKey({ KeyId })).KeyMetadata
 }

@@ -137,7 +137,7 @@ def snapshot(file: str, *, stored_as: str = None, named: str = '', before: Time 
 def read_snapshot(file):
     """Returns the seal configuration, the KMS keys, the newest version and the time of a snapshot."""
     import tarfile  # Most checks do not need it, and it is slow to load.
-    patterns = [rb'arn:aws:kms:[a-z0-9-]+:\d+:key/(?:mrk-[0-9a-f]{32}|[0-9a-f-]{36})', rb'core/versions/\d+\.\d+\.\d+',
+    patterns = [rb'arn:aws[a-z-]*:kms:[a-z0-9-]+:\d+:key/(?:mrk-[0-9a-f]{32}|[0-9a-f-]{36})', rb'core/versions/\d+\.\d+\.\d+',
                 rb'core/seal-config.{1,4}?(\{"type"[^}]*\})']
     try:
         with tarfile.open(file, 'r|gz') as archive:
