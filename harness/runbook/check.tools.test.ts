@@ -12,6 +12,7 @@ import { readProcedures, SITES } from '../../tests/support/runbook-sites.ts'
 import { shellQuote } from '../lib/quoted.ts'
 import { hours } from '../lib/time.ts'
 import { provideRunbook } from './built-in.ts'
+import { findProcedure } from './find-procedure.ts'
 
 type World = readonly (readonly [pattern: string, answer: unknown])[]
 
@@ -520,6 +521,20 @@ test.each(['aws-cn', 'aws-us-gov'])(
     )
   },
 )
+
+/** Secrets Manager allows 20 labels for each secret, and may delete a version that has none. */
+test('the escrow copy keeps each generation of the shares, without a label for each', async () => {
+  const step = findProcedure('rotate-recovery-keys').steps.find(({ title }) => /^Store/.test(title))
+  const printed = await type(`echo '{"generation": 0}' > secret
+    aws() { if [ $2 = get-secret-value ]; then cat secret; else cp escrow.json secret; echo "$*" >> calls; fi; }
+    for i in 1 2 3; do echo "{\\"keys_base64\\": [\\"share-$i\\"]}" > new-shares.json
+    ${step?.blocks.join('\n')}
+    done
+    jq -c '[., .earlier[] | [.generation, .shares[0]]]' secret; uniq calls | wc -l`)
+  expect(printed).toContain(
+    'generation 3 is stored\n[[3,"share-3"],[2,"share-2"],[1,"share-1"],[0,null]]\n1\n',
+  )
+})
 
 /** A cluster whose connection `app` has this connection string, and whose login is locked. */
 const connection = (connection_url: string, plugin = 'postgresql'): World => [

@@ -130,7 +130,7 @@ async function createBackupRole(cluster: Cluster): Promise<void> {
   })
 }
 
-/** Stores the key shares in Secrets Manager: one version of the secret for each generation. */
+/** Stores the key shares in Secrets Manager, as their first generation. */
 async function storeKeyShares(cluster: Cluster, region: string): Promise<void> {
   using aws = await createSecretsClient(cluster.data.awsUrl, region)
   const shares = cluster.data.keys.map((key) => key.reveal())

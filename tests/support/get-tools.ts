@@ -5,6 +5,7 @@ const PACKAGES = {
   bzip2: 'bzip2',
   git: 'git',
   gpg: 'gnupg',
+  jq: 'jq',
   python3: 'python3',
   restic: 'restic',
   script: 'bsdutils',
