@@ -28,6 +28,7 @@ import { memoize } from '../lib/memoize.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { readRequirements } from '../project/requirements.ts'
+import { readMarkdown } from '../runbook/procedure.ts'
 import { checkSigner, requireSigners, signatureFile } from '../verdict/record/signature.ts'
 
 /**
@@ -348,6 +349,14 @@ test.for(listKinds(/(?<!\.sh|\.env)$/))('%s of 3 GB', async ([, kind]) => {
   expect(await refusalOf(readAs(kind, kind.text, 3e9), kind)).toContain(
     `larger than ${kind.limit ?? '10 MB'}`,
   )
+})
+
+test('the images of a page do not count for its limit', async () => {
+  const page = KINDS['a page'] as Kind
+  const kind = { ...page, read: () => readMarkdown(page.file) }
+  const comment = (start: string) => `<!--\n${start}${'A'.repeat(1e6)}\n-->\n${page.text}`
+  expect(await readAs(kind, comment('data:image/png;base64,'))).toContain(page.shows)
+  expect(await refusalOf(readAs(kind, comment('')), kind)).toContain('larger than 1 MB')
 })
 
 const NESTED: Readonly<Record<string, string>> = {

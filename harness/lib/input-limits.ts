@@ -3,6 +3,8 @@ export const INPUT_LIMITS = {
   textBytes: 10e6,
   yamlBytes: 4e6,
   hclBytes: 1e6,
+  /** Without embedded images. Each byte of a page's commands takes 300 bytes of memory. */
+  pageBytes: 1e6,
   /** The levels of YAML, HCL, Markdown and Bash. Deeper ones could overflow the stack. */
   nesting: 64,
   /** The YAML library searches all earlier anchors and aliases for each alias. */

@@ -253,7 +253,7 @@ function read(text: string): readonly ConfigSetting[] {
       throw new HclError(only.line, describeOtherBackend(only.type))
     }
     const lines = text.split('\n')
-    const line = lines[error.line - 1] ?? ''
+    const [line = ''] = (lines[error.line - 1] ?? '').split('\r')
     if (TEMPLATE.test(line)) throw new HclError(error.line, IS_TEMPLATE)
     if (text.startsWith('#!'))
       throw new WrongInput(`this is a script, not a server configuration; ${RENDERED}`)

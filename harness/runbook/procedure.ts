@@ -1,4 +1,6 @@
 import { basename, dirname, extname, relative } from 'node:path'
+import { formatBytes } from '../lib/bytes.ts'
+import { INPUT_LIMITS } from '../lib/input-limits.ts'
 import { readFile } from '../lib/read-file.ts'
 import type { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -102,10 +104,19 @@ export function readMarkdown(path: string): string {
   if (/\.(docx?|odt|pdf|rtf)$/i.test(path))
     throw new WrongInput(`${path} is a document of another format; convert it to Markdown`)
   return readFile(path, (text) => {
+    // Manifests and scripts have their own limits.
+    const isPage = !/\.(ya?ml|json)$/i.test(path) && !text.startsWith('#!')
+    const { pageBytes } = INPUT_LIMITS
+    if (isPage && Buffer.byteLength(text.replaceAll(EMBEDDED_IMAGE, '')) > pageBytes)
+      throw new WrongInput(
+        `the page is larger than ${formatBytes(pageBytes)}; give each procedure a page of its own`,
+      )
     readPage(text)
     return text
   })
 }
+
+const EMBEDDED_IMAGE = /data:image\/[\w+.-]+;base64,[\w+/=]+/g
 
 /** Returns a relative path for a file below the working directory, or else `path` unchanged. */
 export function shortenPath(path: string): string {
