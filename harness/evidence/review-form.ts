@@ -86,7 +86,7 @@ const NOTES = "Put notes into another file in the run's folder, which is signed 
 function explainUnread(line: string): string | false {
   if (line === '' || /^# Review( of \S+)?$/.test(line) || KNOWN_LINES.includes(line)) return false
   return line.startsWith('|')
-    ? 'the row is outside the table; leave no empty line between the rows'
+    ? 'the row is outside the table; leave no empty line between the rows, and give the header as many cells as the line of dashes'
     : `this is no field and no row. ${NOTES}`
 }
 
