@@ -66,6 +66,7 @@ async function startSite(product: Product): Promise<OneServer> {
     ttl: '700h',
     permitted_dns_domains: 'example.com',
   })
+  await post('constrained/roles/web', { ...ROLE, allowed_domains: 'other.test,example.com' })
   await post('identity/group', { name: 'shop', policies: 'shop' })
   return server
 }
@@ -109,6 +110,8 @@ describe.concurrent.for(PRODUCTS)('on %s', (product) => {
       const { status, result } = await testAs(`${product}-daily`, await save(server), server)
       expect(status, result).toBe(0)
       expect(result).toContain(day === 0 ? 'no earlier test' : 'compared with the test')
+      expect(result).toContain('pki/ (used 2 of 3 roles')
+      expect(result).toContain('constrained/ (used 1 of 1 role')
       expect(result).not.toMatch(/not (fully )?(checked|read)/)
     }
   })

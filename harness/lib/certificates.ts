@@ -66,11 +66,11 @@ export async function issueCertificate(
   return { cert: `${certificate.toString('pem')}\n`, key: exportPem(pair.privateKey) }
 }
 
-/** Returns a certificate signing request as PEM. Its private key is discarded. */
-export async function createSigningRequest(name: string): Promise<string> {
+/** Returns a signing request as PEM, for a subject such as `CN=a`. Its private key is discarded. */
+export async function createSigningRequest(subject: string): Promise<string> {
   const x509 = await loadX509()
   const request = await x509.Pkcs10CertificateRequestGenerator.create({
-    name: `CN=${name}`,
+    name: subject,
     keys: await generateKeys(),
     signingAlgorithm: ALGORITHM,
   })

@@ -35,9 +35,7 @@ test('an issuer signs a name that is no host name, so that no name constraint ap
 })
 
 const refuseName = ({ common_name }: Request): string =>
-  common_name
-    ? `common name ${common_name} not allowed by this role`
-    : 'the common_name field is required'
+  /^[\w.@]+$/.test(common_name) ? `no certificate for ${common_name}` : 'that is no name'
 
 test.each<[string, string, object, (request: Request) => string | undefined]>([
   [
@@ -47,6 +45,9 @@ test.each<[string, string, object, (request: Request) => string | undefined]>([
     (r) => (r.common_name === 'localhost' ? undefined : refuseName(r)),
   ],
   ['allows no name', 'idle', {}, refuseName],
+  ['has a template', 'idle', { allowed_domains: ['{{identity.entity.name}}'] }, refuseName],
+  ['needs no name', 'used', { require_cn: false }, (r) => r.common_name && refuseName(r)],
+  ['only signs', 'used', { key_type: 'any' }, (r) => (r.csr ? undefined : 'only signing')],
   [
     'refuses an allowed name',
     'refused',

@@ -18,6 +18,7 @@ type Role = {
   readonly issuer_ref: string
   readonly key_type: string
   readonly allowed_domains?: readonly string[]
+  readonly require_cn?: boolean
   readonly not_after?: string
 }
 
@@ -35,29 +36,45 @@ export const usePkiRole: Use = async (place, name) => {
   // The server refuses a TTL for such a role, and the real CA must sign nothing that lasts.
   if (role.not_after) return unchecked('its not_after allows no short-lived certificate')
   let refusal: Tried | undefined
-  const keyType = role.key_type === 'any' && { key_type: 'ec' }
   for (const common_name of listNames(role)) {
-    const body = { common_name, ...keyType }
-    const tried = await requestCertificate(place, `issue/${name}`, body).catch(classifyError)
-    if (tried.outcome !== 'refused' && !NAME_CONSTRAINT.test(tried.text)) return tried
-    if (!WRONG_NAME.test(tried.text) && !NAME_CONSTRAINT.test(tried.text)) refusal ??= tried
+    // Vault generates no key for a role that accepts any type.
+    const request =
+      role.key_type === 'any'
+        ? requestCertificate(place, `sign/${name}`, { common_name, csr: await provideRequest() })
+        : requestCertificate(place, `issue/${name}`, { common_name })
+    const tried = await request.catch(classifyError)
+    if (isAboutName(tried, common_name)) continue
+    if (tried.outcome !== 'refused') return tried
+    refusal ??= tried
   }
   return refusal ?? idle('it allows none of the names that the test can derive')
 }
 
-/** Vault responds with 500 if the role allows a name, but its CA does not. */
-const NAME_CONSTRAINT = /not authorized to sign for this name/
+/**
+ * Whether an error cites the requested name, which does not depend on its wording. A role refuses a
+ * name with 400. Vault responds with 500 if the name constraints of the CA exclude it.
+ */
+const isAboutName = ({ outcome, text }: Tried, name: string): boolean =>
+  name !== '' &&
+  (outcome === 'refused' ? text.includes(name) : outcome === 'failed' && text.includes(`"${name}"`))
 
-/** The role does not allow a name, requires one, or has a template that is no host name. */
-const WRONG_NAME = /not allowed by this role|common_name field is required|idna: /
+/** An allowed domain can also be a template, or any other text. */
+const HOST_NAME = /^([a-z\d]([a-z\d-]{0,61}[a-z\d])?\.)*[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/i
 
-const listNames = ({ allowed_domains = [] }: Role): readonly string[] => [
+const listNames = ({ allowed_domains = [], require_cn }: Role): readonly string[] => [
   ...allowed_domains
     .map((domain) => domain.replaceAll('*', 'test'))
-    .flatMap((domain) => [`test.${domain}`, domain]),
+    .filter((domain) => HOST_NAME.test(domain))
+    .flatMap((domain) => [`test.${domain}`, domain, `test@${domain}`]),
   'localhost',
-  '',
+  ...(require_cn === false ? [''] : []),
 ]
+
+let requestWithoutName: Promise<string> | undefined
+
+/** Returns a signing request without a common name, so that the name beside it applies. */
+const provideRequest = (): Promise<string> =>
+  (requestWithoutName ??= createSigningRequest('O=vault-drill test'))
 
 let signingRequest: Promise<string> | undefined
 
@@ -66,7 +83,7 @@ export const usePkiIssuer: Use = async (place, id) => {
   const { obstacle, expiresAt } = await inspectIssuer(place, id)
   if (obstacle) return { ...obstacle, expiresAt }
   // With its space, the name is no host name, which a CA with name constraints would refuse.
-  signingRequest ??= createSigningRequest('vault-drill test')
+  signingRequest ??= createSigningRequest('CN=vault-drill test')
   const body = { csr: await signingRequest, exclude_cn_from_sans: true }
   return { ...(await requestCertificate(place, `issuer/${id}/sign-verbatim`, body)), expiresAt }
 }
