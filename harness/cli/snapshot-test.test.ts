@@ -89,7 +89,7 @@ describe('the test is inconclusive, and does not blame the snapshot,', () => {
     [
       'without AWS credentials',
       () => [snapshot('vault-awskms')],
-      /the snapshot needs the KMS key arn:aws:kms:\S+, which cannot be used\.\n {2}Could not load credentials.*aws configure export-credentials/,
+      /the snapshot needs the KMS key arn:aws:kms:\S+, which cannot be used\.\n {2}CredentialsProviderError.*aws configure export-credentials/,
     ],
     [
       'when the KMS is unreachable',

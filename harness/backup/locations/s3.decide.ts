@@ -2,6 +2,7 @@ import type {
   GetBucketVersioningOutput,
   GetObjectLockConfigurationOutput,
 } from '@aws-sdk/client-s3'
+import { type AwsError, readAwsError } from '../aws-error.ts'
 import type { Protection } from '../record/listing.ts'
 
 /** What S3 responded to one question about a bucket. */
@@ -48,28 +49,16 @@ function classifyFailure({ code, status }: Failure) {
   return status === 403 ? 'denied' : 'unknown'
 }
 
-/** An error of the AWS SDK. `code` is set if the network has failed. */
-export type S3Error = Error & {
-  readonly code?: string
-  readonly $metadata?: { readonly httpStatusCode?: number }
-}
-
-export const isThrottled = ({ name, $metadata }: S3Error): boolean =>
+export const isThrottled = ({ name, $metadata }: AwsError): boolean =>
   /SlowDown|Throttl/.test(name) || [429, 503].includes($metadata?.httpStatusCode ?? 0)
 
 /**
- * Describes an error by its code, and says what to do. The service's message is left out, because it
- * may quote a request, and so cannot be recorded.
+ * Describes an error by its code, and says what to do.
  * @param credentialsHint the advice for an error that other credentials may avoid
  */
-export function describeS3Error(error: S3Error, credentialsHint: string): string {
-  const status = error.$metadata?.httpStatusCode
-  const name = [error.code, error.name].find((each) => /^[\w.]{1,60}$/.test(each ?? '')) ?? 'Error'
-  const code = status === undefined ? name : `${name} (HTTP ${status})`
-  const [action] = /\b(?:kms|s3):[A-Z][A-Za-z]{2,40}\b/.exec(error.message) ?? []
-  if (status === 403 && action) {
-    return `${code}. These credentials lack ${action}: see docs/reference/locations.md`
-  }
+export function describeS3Error(error: AwsError, credentialsHint: string): string {
+  const { name, status, code, denial } = readAwsError(error)
+  if (denial) return `${code}. ${denial}`
   if (isThrottled(error))
     return `${code}. The store limits the rate of requests, so try again later`
   if (name.startsWith('KMS.')) return `${code}. Check the KMS key that encrypts the object`

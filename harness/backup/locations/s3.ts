@@ -5,15 +5,10 @@ import type { BackupSource } from '../../cluster/snapshot/unpack.ts'
 import { quoteIfNeeded } from '../../lib/quoted.ts'
 import { seconds } from '../../lib/time.ts'
 import { pause } from '../../lib/until.ts'
+import type { AwsError } from '../aws-error.ts'
 import type { Protection } from '../record/listing.ts'
 import { buildCredentialsHint, readAwsSettings } from '../user-aws.ts'
-import {
-  type Answer,
-  describeS3Error,
-  isThrottled,
-  readProtection,
-  type S3Error,
-} from './s3.decide.ts'
+import { type Answer, describeS3Error, isThrottled, readProtection } from './s3.decide.ts'
 import { Archived, StoreFailed } from './store-failed.ts'
 
 const S3_URL = /^s3:\/\/([^/]+)\/?(.*?)(?:\?versionId=(.+))?$/
@@ -35,7 +30,7 @@ export async function listS3Files(
 ): Promise<readonly BackupSource[]> {
   const [, Bucket, path = '', VersionId] = S3_URL.exec(url) ?? []
   const client = await createClient(endpoint)
-  const failure = (verb: 'ls' | 'cp', name: string, cause: S3Error) => {
+  const failure = (verb: 'ls' | 'cp', name: string, cause: AwsError) => {
     const target = verb === 'cp' ? ' .' : ''
     const option = endpoint ? ` --endpoint-url ${endpoint}` : ''
     const hint = buildCredentialsHint(`s3 ${verb} ${quoteIfNeeded(name)}${target}${option}`)
@@ -48,7 +43,7 @@ export async function listS3Files(
       if (ContentLength === 0 && Size) throw EMPTY_RESPONSE
       yield* Body as Readable
     } catch (error) {
-      const cause = error as S3Error
+      const cause = error as AwsError
       // With Intelligent-Tiering, the listing does not show that an object is archived.
       if (cause.name !== 'InvalidObjectState') throw failure('cp', name, cause)
       throw new Archived(name, cause.name)
@@ -85,7 +80,7 @@ export async function listS3Files(
     const inFolder = files.filter(({ name }) => name.startsWith(`s3://${Bucket}/${path}/`))
     return inFolder.length > 0 ? inFolder : files
   } catch (cause) {
-    throw failure('ls', url, cause as S3Error)
+    throw failure('ls', url, cause as AwsError)
   }
 }
 
@@ -127,7 +122,7 @@ async function createClient(endpoint: string | undefined): Promise<S3> {
         try {
           return await send(request)
         } catch (error) {
-          if (!isThrottled(error as S3Error)) throw error
+          if (!isThrottled(error as AwsError)) throw error
         }
         await pause(pauseMs)
       }

@@ -5,9 +5,8 @@ import {
   KMSClient,
 } from '@aws-sdk/client-kms'
 import type { StoredSeal } from '../../cluster/snapshot/snapshot.ts'
-import { getErrorMessage } from '../../lib/error-message.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
-import { markForeign } from '../../lib/foreign-text.ts'
+import { readAwsError } from '../aws-error.ts'
 import type { OwnSeal } from '../own-seal.ts'
 import { RestoreFailed } from '../restore.ts'
 import { buildCredentialsHint, readAwsSettings } from '../user-aws.ts'
@@ -103,10 +102,11 @@ async function requireTrueLabel(client: KMSClient, KeyId: string, CiphertextBlob
   // A dry run returns no plaintext. A value that KMS has not made is useless to an attacker.
   await client.send(new DecryptCommand({ KeyId, CiphertextBlob, DryRun: true })).catch((cause) => {
     if (['DryRunOperationException', 'InvalidCiphertextException'].includes(cause.name)) return
+    const { code, denial } = readAwsError(cause)
     const why =
       cause.name === 'IncorrectKeyException'
         ? 'another key has encrypted it. Check who can write to its location'
-        : `that key cannot decrypt: ${markForeign(getErrorMessage(cause))}`
+        : `that key cannot decrypt: ${[code, denial].filter(Boolean).join('. ')}`
     throw new Error(`the snapshot names the KMS key ${KeyId}, but ${why}`, { cause })
   })
 }
@@ -143,11 +143,12 @@ async function checkKey(client: KMSClient, keyId: string): Promise<void> {
         { cause, separator: '. ' },
       )
     }
-    const command = `kms describe-key --key-id ${keyId}`
+    const { code, denial } = readAwsError(cause)
+    const hint = denial || buildCredentialsHint(`kms describe-key --key-id ${keyId}`)
     throw new ExplainedError(
       {
         because: `the snapshot needs the KMS key ${keyId}, which cannot be used`,
-        explanation: [`${markForeign(getErrorMessage(cause))}. ${buildCredentialsHint(command)}`],
+        explanation: [`${code}. ${hint}`],
       },
       { cause },
     )
