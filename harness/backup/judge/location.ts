@@ -137,6 +137,8 @@ function describeUnsure({ all }: Points): string {
   if (locked !== undefined) return `${locked.name} is ${locked.is}`
   const archived = all.findLast(({ file }) => file.content === 'archived' && file.isSuspect)?.file
   if (archived) return `${archived.name} is archived, and less than half as large as later backups`
+  const last = all.findLast(isUnsure)?.file
+  if (last?.content === 'archived') return `${last.name} is archived, and was not read`
   return `${count(all.filter(isUnsure).length, 'file')} could not be verified within the limit of downloads`
 }
 

@@ -45,6 +45,7 @@ test.for<[string, readonly StoredObject[], number, string]>([
   ['archives them by Intelligent-Tiering', exceptNewest(3, TIERED), 0, 'Retention 31 days'],
   ['has instant retrieval', exceptNewest(0, { storageClass: 'GLACIER_IR' }), 0, 'PASSED'],
   ['archives all', exceptNewest(0, GLACIER), 1, 'vault-131.snap, is archived (GLACIER)'],
+  ['holds only archives', exceptNewest(0, GLACIER), 1, 'is archived, and was not read'],
   ['tiers all', exceptNewest(0, TIERED), 1, 'is archived (InvalidObjectState)'],
   [
     'has archived error texts',
