@@ -14,6 +14,7 @@ import {
   isFailedSetup,
   type Loading,
   parseAuditCollectors,
+  parseLastError,
   parseReadOnlyFolder,
   parseSealRefusal,
   parseSetupFailures,
@@ -59,6 +60,8 @@ export type IsolatedServer = {
   readonly isLoaded: () => boolean
   /** Returns the setup errors in the server's log: `auth method ldap/: plugin not found`. */
   readonly failures: () => Promise<readonly string[]>
+  /** Returns the last error in the server's log, or an empty text. */
+  readonly lastError: () => Promise<string>
   /** Redirects unreachable audit sockets to a local sink, or Vault would fail every request. */
   readonly receiveAudit: () => Promise<void>
   /** Starts an empty server that can write to the folder. @throws the error, if none can */
@@ -119,6 +122,7 @@ export async function startIsolatedServer(
       signal,
       isLoaded: () => seen.loading.phase === 'loaded',
       failures: async () => parseSetupFailures(await server.logs()),
+      lastError: async () => parseLastError(await server.logs()),
       receiveAudit: async () => isolation.discard(parseAuditCollectors(await server.logs())),
       startWith: async (error) => {
         const { folder } = error

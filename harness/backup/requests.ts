@@ -14,6 +14,9 @@ export const formatVaultErrors = ({ errors, status }: VaultError): string =>
       .trim(),
   ) || `status ${status}`
 
+/** OpenBao takes each entry that it cannot decrypt for one of a sealed namespace. */
+export const UNDECRYPTABLE = /decrypt|authentication failed|namespace is sealed/i
+
 /** The request timeout. Listing 200,000 secrets takes far longer than the default of 5 s. */
 const REQUEST_MS = minutes(5)
 

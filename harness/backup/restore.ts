@@ -3,11 +3,13 @@ import { health, initialize, type VaultApi, VaultError } from '../cluster/vault/
 import { compareVersions } from '../cluster/vault/products.ts'
 import { getErrorMessage, getErrorReason, isBug } from '../lib/error-message.ts'
 import { ExplainedError } from '../lib/explained-error.ts'
+import { markForeign } from '../lib/foreign-text.ts'
 import type { Progress } from '../lib/progress.ts'
 import type { Secret } from '../lib/secret.ts'
-import { minutes } from '../lib/time.ts'
+import { minutes, seconds } from '../lib/time.ts'
 import { NotYet, pause, until } from '../lib/until.ts'
 import { type IsolatedServer, ReadOnlyFolder, ServerFailed } from './isolated-server.ts'
+import { formatVaultErrors, UNDECRYPTABLE } from './requests.ts'
 import { CutOff, upload } from './upload.ts'
 
 /** The timeout of a restore, long enough for a snapshot of many GB. */
@@ -83,7 +85,7 @@ async function restoreOnce(
       })
       if (hasInitialData) throw new NotYet('the server still has its initial data')
     }
-    await until('the server has the data of the snapshot', probe, { withinMs: RESTORE_MS, signal })
+    await waitFor('the server has the data of the snapshot', probe, server)
     await waitUntil('leader', server)
   } catch (error) {
     if (signal.aborted && !(signal.reason instanceof ServerFailed)) throw signal.reason
@@ -94,7 +96,7 @@ async function restoreOnce(
       const reason = { because: 'the seal cannot decrypt the snapshot', explanation: [question] }
       throw new ExplainedError(reason, { cause: error, separator: '. ' })
     }
-    const isOfHost = message.includes('no space left')
+    const isOfHost = message.includes('no space left') || error instanceof AuditUnreachable
     if (!areKeysRight || isOfHost || error instanceof CutOff || isBug(error)) throw error
     throw new RestoreFailed(getErrorReason(error), { cause: error })
   }
@@ -116,17 +118,56 @@ export const checkHealth = (server: IsolatedServer): Promise<void> =>
     throw cause instanceof ServerFailed ? new RestoreFailed(cause.reason, { cause }) : cause
   })
 
-async function waitUntil(
-  wanted: 'leader' | 'sealed',
-  { api, isLoaded, signal }: IsolatedServer,
-): Promise<void> {
+async function waitUntil(wanted: 'leader' | 'sealed', server: IsolatedServer): Promise<void> {
   const probe = async () => {
-    const seen = await health(api)
+    const seen = await health(server.api)
+    // Unlike `health`, this throws the error of the server.
+    if (seen === 'failing') await server.api.call('GET', 'sys/health')
     if (seen !== wanted) throw new NotYet(`it is ${seen}`)
     // One damaged lease makes a leader seal itself (hashicorp/vault #29908).
-    if (seen === 'leader' && !isLoaded()) throw new NotYet('it is still loading its leases')
+    if (seen === 'leader' && !server.isLoaded()) throw new NotYet('it is still loading its leases')
   }
-  await until(`the server is ${wanted}`, probe, { withinMs: RESTORE_MS, signal })
+  await waitFor(`the server is ${wanted}`, probe, server)
+}
+
+/**
+ * How long and how often a server that has loaded its data may respond with 500 in a row. The name of
+ * a redirected audit collector resolves only after 5 s, because Go caches /etc/hosts.
+ */
+const PATIENCE = { ms: seconds(12), responses: 10 }
+
+/** Waits as long as a restore may take, but not for a server that fails each request. */
+async function waitFor(what: string, probe: () => Promise<void>, server: IsolatedServer) {
+  const hopeless = new AbortController()
+  let failedAt: number[] = []
+  const probeAndCount = () =>
+    probe().catch(async (error) => {
+      const isFailing = error instanceof VaultError && error.status === 500 && server.isLoaded()
+      if (!isFailing) failedAt = []
+      else if (failedAt.push(performance.now()) >= PATIENCE.responses) {
+        const isOver = performance.now() - Number(failedAt[0]) >= PATIENCE.ms
+        if (isOver) hopeless.abort(explainFailing(error, await server.lastError()))
+      }
+      throw error
+    })
+  const signal = AbortSignal.any([server.signal, hopeless.signal])
+  await until(what, probeAndCount, { withinMs: RESTORE_MS, signal })
+}
+
+/** An audit device needs something of the user's hosts, such as a Unix socket. */
+class AuditUnreachable extends ExplainedError {
+  override readonly name = 'AuditUnreachable'
+}
+
+function explainFailing(response: VaultError, logged: string): Error {
+  const explanation = [logged ? markForeign(logged) : formatVaultErrors(response)]
+  // A device also fails if its salt is damaged.
+  if (/\baudit/.test(logged) && !UNDECRYPTABLE.test(logged)) {
+    const because = 'no audit device of the snapshot works in the isolated server'
+    const advice = 'enable a file audit device too, because one working device is enough'
+    return new AuditUnreachable({ because, explanation: [...explanation, advice] })
+  }
+  return new ServerFailed({ because: 'the server fails each request', explanation })
 }
 
 /** Unseals the server, with retries: it discards keys that arrive while it is still sealing. */

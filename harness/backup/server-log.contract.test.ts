@@ -48,6 +48,8 @@ const withAudit = (type: string, options: object): Change => ({
   },
 })
 
+const UNIX_SOCKET = { socket_type: 'unix', address: '/srv/a.sock' }
+
 const createLease = ({ api }: OneServer) => ask(api, 'auth/token/create', { ttl: '100h' })
 
 describe.for(PRODUCTS)('the test of a snapshot of %s', (product) => {
@@ -55,6 +57,13 @@ describe.for(PRODUCTS)('the test of a snapshot of %s', (product) => {
     ['an audit file', withAudit('file', { file_path: '/data/audit/a.log' }), 0, /^PASSED/m],
     ['a collector', withAudit('socket', { address: '127.0.0.1:9090' }), 0, /^PASSED/m],
     ['a named collector', withAudit('socket', { address: 'logs.test:601' }), 0, /^PASSED/m],
+    [
+      'only a Unix socket',
+      withAudit('socket', UNIX_SOCKET),
+      2,
+      /no audit device .* works.*a\.sock/s,
+    ],
+    ['a damaged token salt', { damage: /^sys\/token\/salt$/ }, 1, /^FAILED.*\n.*The server /m],
     ['a damaged keyring', { damage: /^core\/keyring$/ }, 1, /keyring cannot be decrypted/],
     ['a damaged unseal key', { damage: /^core\/shamir-kek$/ }, 1, /sealed itself.*shamir kek/s],
     ['a damaged lease', { plant: createLease, damage: /expire\/id\// }, 1, /sealed itself.*lease/s],

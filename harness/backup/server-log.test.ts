@@ -1,7 +1,14 @@
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
-import { removeMarks } from '../lib/foreign-text.ts'
-import { keepLog, parseAuditCollectors, parseSetupFailures, trackLoading } from './server-log.ts'
+import { omitForeign, removeMarks } from '../lib/foreign-text.ts'
+import {
+  keepLog,
+  parseAuditCollectors,
+  parseLastError,
+  parseSealRefusal,
+  parseSetupFailures,
+  trackLoading,
+} from './server-log.ts'
 
 const START = '[INFO]  core: post-unseal setup starting'
 const SERVES = '[INFO]  core: post-unseal setup complete'
@@ -65,6 +72,35 @@ test.each([
   ],
 ])('a server that cannot become leader is explained by %s', (_, log, failure) => {
   expect(parseSetupFailures(log).map(removeMarks)).toEqual([failure])
+})
+
+test.each([
+  [
+    '[WARN]  failed to unseal core: error="fetching stored unseal keys failed: failed to decrypt keys from storage: AccessDeniedException"',
+    'failed to decrypt keys from storage: AccessDeniedException',
+  ],
+  [
+    '[ERROR] core: raft snapshot restore failed to get stored keys: error="cipher: message authentication failed"',
+    'cipher: message authentication failed',
+  ],
+  [
+    '[WARN]  failed to unseal core: error="stored unseal keys are supported, but none were found"',
+    undefined,
+  ],
+])("the seal's error is found in %s", (line, error) => {
+  const refusal = parseSealRefusal(`2026-12-24T03:13:01.868Z ${line}`)
+  expect(refusal && removeMarks(refusal)).toBe(error)
+  expect(omitForeign(refusal ?? '')).not.toMatch(/Exception|cipher/)
+})
+
+test('the last error is found with its causes', () => {
+  const log = `2026-12-24T03:13:01.868Z [ERROR] core: an earlier error
+2026-12-24T03:13:01.868Z [ERROR] core: failed to audit request:
+  error=
+  | \\t* dial unix /a.sock
+2026-12-24T03:13:01.868Z [ERROR] core: failed to audit: error="no audit backend succeeded"
+2026-12-24T03:13:01.868Z [INFO]  core: a later line`
+  expect(parseLastError(log)).toBe('core: failed to audit request: error= * dial unix /a.sock')
 })
 
 test('the collectors that cannot be reached are found', () => {

@@ -41,9 +41,10 @@ export const isFailedSetup = (line: string): boolean => FAILED_SETUP.test(line)
 
 /** Returns the seal's error, if a line says that the server stays sealed because of it. */
 export function parseSealRefusal(line: string): string | undefined {
-  const refusal = /(?:failed to get stored keys|fetching stored unseal keys failed): (.+)/.exec(
-    line,
-  )
+  const refusal =
+    /(?:failed to get stored keys|fetching stored unseal keys failed): (?:error=")?(.+?)"?$/.exec(
+      line,
+    )
   return refusal?.[1] && markForeign(refusal[1])
 }
 
@@ -63,6 +64,14 @@ export function parseSetupFailures(log: string): readonly string[] {
   const setups = log.matchAll(new RegExp(FAILED_SETUP, 'gm'))
   const all = parts.length > 0 ? parts : [...setups].map(([, error = '']) => markForeign(error))
   return [...new Set(all)]
+}
+
+/** Returns the last error in the log on one line. One with several causes goes on without a time. */
+export function parseLastError(log: string): string {
+  const errors = log.match(/^\S+ \[ERROR\] .*(\n\s.*)*/gm) ?? []
+  // OpenBao follows the error of an audit device with a summary that lacks the cause.
+  const last = errors.findLast((error) => !error.includes('no audit backend succeeded')) ?? ''
+  return last.replace(/^\S+ \S+ +/, '').replaceAll(/\s*\n[\s|]*(\\t)?/g, ' ')
 }
 
 /** Lists the addresses to which the server could not send its audit log. */
