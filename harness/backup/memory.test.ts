@@ -11,15 +11,15 @@ test.each([
   ['1 GB', LARGE, 2050, 5729],
   ['200,000 secrets', { bytes: 132e6, entries: 400_000 }, 486, 1000],
 ])('the estimate for %s is enough, and less than twice the peak', (_, size, tmpfsMb, peakMb) => {
-  const { auditLog, tmpfs, peak } = estimateMemory(size)
-  expect((tmpfs - auditLog) / 1e6).toBeGreaterThan(tmpfsMb)
-  expect((peak - auditLog) / 1e6).toBeGreaterThan(peakMb)
-  expect((peak - auditLog) / 1e6).toBeLessThan(2 * peakMb)
+  const { tmpfs, peak } = estimateMemory(size)
+  expect(tmpfs / 1e6).toBeGreaterThan(tmpfsMb)
+  expect(peak / 1e6).toBeGreaterThan(peakMb)
+  expect(peak / 1e6).toBeLessThan(2 * peakMb)
 })
 
 test('a snapshot that fits says what it needs', () => {
   expect(checkMemory(LARGE, { available: 8 * GB, total: 16 * GB })).toBe(
-    'the test needs about 6.25 GB of memory for 1 GB in 30,000 entries; 8 GB is available',
+    'the test needs about 6.17 GB of memory for 1 GB in 30,000 entries; 8 GB is available',
   )
 })
 
@@ -28,11 +28,13 @@ test('a snapshot is refused when too little memory is available', () => {
 })
 
 test('many small entries are refused when they overflow the tmpfs', () => {
-  const size = { bytes: 0.5 * GB, entries: 1e6 }
+  const size = { bytes: 0.5 * GB, entries: 4e6 }
   expect(() => checkMemory(size, { available: 8 * GB, total: 8 * GB })).toThrow('holds only 4 GB')
 })
 
-test('a snapshot is refused when its audit log would not fit', () => {
+test('200,000 secrets fit into 2 GB, unless an audit device logs each read', () => {
   const size = { bytes: 132e6, entries: 400_000 }
-  expect(() => checkMemory(size, { available: 2 * GB, total: 16 * GB })).toThrow('only 2 GB')
+  const memory = { available: 2 * GB, total: 16 * GB }
+  expect(checkMemory(size, memory)).toContain('needs about 1.52 GB')
+  expect(() => checkMemory(size, memory, true)).toThrow('only 2 GB')
 })

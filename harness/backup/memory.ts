@@ -13,21 +13,25 @@ const MB = 1e6
 
 /**
  * Estimates the peak memory of a snapshot test in bytes, and the part on tmpfs. The factors
- * are an upper bound of the measurements in memory.test.ts, which had no audit device.
+ * are an upper bound of the measurements in memory.test.ts.
+ * @param keepsAudit whether a file audit device may write two lines for each entry that is read
  */
-export function estimateMemory({ bytes, entries }: StateSize) {
-  // A file audit device writes two lines for each entry that is read. The snapshot hides if it has one.
-  const auditLog = 2500 * entries
+export function estimateMemory({ bytes, entries }: StateSize, keepsAudit = false) {
+  const auditLog = keepsAudit ? 2500 * entries : 0
   // The unpacked upload and the database exist at the same time. BoltDB half fills its pages.
   const tmpfs = 50 * MB + 2.2 * bytes + 800 * entries + auditLog
   const server = 150 * MB + 3.5 * bytes
   const harness = 250 * MB
-  return { auditLog, tmpfs, peak: tmpfs + server + harness }
+  return { tmpfs, peak: tmpfs + server + harness }
 }
 
 /** Returns a note on the memory that the test needs. @throws with a hint, if there is too little */
-export function checkMemory(size: StateSize, { available, total }: Memory): string {
-  const { peak, tmpfs } = estimateMemory(size)
+export function checkMemory(
+  size: StateSize,
+  { available, total }: Memory,
+  keepsAudit = false,
+): string {
+  const { peak, tmpfs } = estimateMemory(size, keepsAudit)
   const data = `${formatBytes(size.bytes)} in ${size.entries.toLocaleString('en')} entries`
   const needs = `the test needs about ${formatBytes(peak)} of memory for ${data}`
   const refuse = (limit: string) =>

@@ -61,11 +61,11 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
   })
   afterAll(() => server?.[Symbol.asyncDispose]())
 
-  async function read(token: Secret | undefined, budgetMs = 600_000) {
+  async function read(token: Secret | undefined, budgetMs = 600_000, keepsAudit = false) {
     const path = join(folder, 'saved.snap')
     await server.save(path)
     const snapshot = await readSnapshot(createReadStream(path))
-    const options = { path, hasToken: token !== undefined, budgetMs }
+    const options = { path, hasToken: token !== undefined, budgetMs, keepsAudit }
     const contents = await readContents(server.api.withToken(token), snapshot, options)
     const rows = Object.fromEntries(judgeContents(contents).map((row) => [row.id, row]))
     const mount = (name: string) => contents.mounts.find((each) => each.path === name)
@@ -140,6 +140,18 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
       })
       expect(gaps).toEqual(['1 mount not fully checked'])
       expect(rows['secrets-read']?.result).toBe('met')
+    })
+  }
+
+  // OpenBao's API creates no audit devices.
+  if (product === 'vault') {
+    test('are read without an audit log, unless the devices are needed afterwards', async () => {
+      await post('sys/audit/a/b', { type: 'file', options: { file_path: '/tmp/audit.log' } })
+      await read(server.rootToken, undefined, true)
+      expect(await ask(server.api, 'sys/audit')).toHaveProperty(['a/b/'])
+      const { contents } = await read(server.rootToken)
+      expect(await ask(server.api, 'sys/audit')).toEqual({})
+      expect(contents.entries).toMatchObject({ removed: 0, damaged: 0 })
     })
   }
 

@@ -11,6 +11,7 @@ import { markForeign } from '../lib/foreign-text.ts'
 import type { Progress } from '../lib/progress.ts'
 import { seconds } from '../lib/time.ts'
 import { appendUpgradeHint } from '../sandbox/images/check-upgrade.ts'
+import { findAlreadyRead, type ReadStore } from './already-read.ts'
 import { findNamespaces } from './namespaces.ts'
 import { probe } from './probes.ts'
 import { mayReadStorage, readEntries } from './read-entries.ts'
@@ -28,6 +29,8 @@ type Options = {
   readonly hasToken: boolean
   /** Reads as with a weaker token, so that a drill with much data keeps its time limit. */
   readonly skipsStorage?: boolean
+  /** Leaves the audit devices enabled, because a procedure or another release uses the data next. */
+  readonly keepsAudit?: boolean
   readonly excuses?: readonly Excuse[]
   /** Keeps the outcome for each user and role, so that two readings can be compared. */
   readonly isCompared?: boolean
@@ -56,6 +59,7 @@ export async function readContents(
   const listed = tables.flatMap(({ mounts }) => mounts)
   const hasStorage = hasToken && !options.skipsStorage && (await mayReadStorage(api))
   if (hasStorage && snapshot.inventory.others?.quotas) await liftRateLimits(api, listed)
+  if (hasStorage && !options.keepsAudit) await disableAudit(api)
   const savedAt = Date.parse(snapshot.savedAt ?? '')
   const inFile = new Map(snapshot.mounts.map((mount) => [mount.id, mount]))
   const findFolder = ({ id }: { readonly id: string }) => inFile.get(id)?.folder ?? `logical/${id}/`
@@ -70,16 +74,25 @@ export async function readContents(
     return { url, hasVersions, stored: hasVersions ? (items?.secrets ?? 0) : entries }
   }
   const limitMs = hasStorage ? Infinity : budgetMs
-  const { results, isSample } = await readSecrets(api, stores.map(toKvMount), limitMs, signal)
+  const { results, versions, isSample } = await readSecrets(
+    api,
+    stores.map(toKvMount),
+    limitMs,
+    signal,
+  )
   const mounts: VaultMount[] = stores.map((mount, i) => ({ ...describe(mount), ...results[i] }))
 
+  const toReadStore = (mount: Mount, i: number): readonly [string, ReadStore] => [
+    findFolder(mount),
+    { ...results[i], hasVersions: mount.hasVersions, versions: versions[i] ?? [] },
+  ]
   const nameEntry = createEntryNamer(listed, namespaces.open)
   const storage = !hasStorage
     ? undefined
     : await readEntries(api, {
         path: options.path,
         savedAt,
-        alreadyRead: new Set(mounts.filter(isFullyRead).map(findFolder)),
+        wasRead: findAlreadyRead(api, new Map(stores.map(toReadStore))),
         authorities: new Set(listed.filter(({ type }) => type === 'pki').map(findFolder)),
         isSealed: namespaces.isSealed,
         describe: (key) => describeStored(nameEntry(key)),
@@ -130,11 +143,15 @@ async function liftRateLimits(api: VaultApi, mounts: readonly Mount[]): Promise<
   await ask(api, 'sys/quotas/config', body).catch(ignoreRefusal)
 }
 
-/** Whether the API has found each secret of a mount, and so has decrypted all of its metadata. */
-const isFullyRead = ({ secrets, probe }: VaultMount): boolean =>
-  probe === undefined &&
-  secrets !== undefined &&
-  secrets.returned + secrets.deleted + secrets.destroyed === secrets.stored
+/** The devices have logged the first requests. Their log of all others would fill the memory. */
+async function disableAudit(api: VaultApi): Promise<void> {
+  const devices = await ask<MountTable>(api, 'sys/audit').catch(ignoreRefusal)
+  for (const path of Object.keys(devices ?? {})) {
+    await api.call('DELETE', `sys/audit/${encodePath(path)}`, SLOW).catch(ignoreRefusal)
+  }
+}
+
+const SLOW = { withinMs: seconds(60) }
 
 /** The mount and the kind of an entry may be recorded. Only the terminal shows its name. */
 const describeStored = (entry: NamedEntry): string =>

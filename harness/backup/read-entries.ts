@@ -3,8 +3,9 @@ import { createReadStream } from 'node:fs'
 import { readSnapshot } from '../cluster/snapshot/snapshot.ts'
 import { encodePath, ignoreStatus, type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { toDay } from '../lib/time.ts'
+import type { WasRead } from './already-read.ts'
 import type { Entries, VaultMount } from './record/contents.ts'
-import { ask, formatVaultErrors, inParallel } from './requests.ts'
+import { ask, formatVaultErrors, inParallel, UNDECRYPTABLE } from './requests.ts'
 
 /** The entries that `sys/raw` cannot or need not return. */
 const LEFT_OUT = new RegExp(
@@ -17,6 +18,9 @@ const LEFT_OUT = new RegExp(
   ].join('|')})$`,
 )
 
+/** Raft keeps the parts of a large write here until the last one arrives, and does not encrypt them. */
+const UNFINISHED_WRITE = /^raftchunking\//
+
 /** A damaged disk can break any number of entries, and a record must stay small. */
 const MAX_NAMED = 100
 
@@ -25,8 +29,7 @@ type Options = {
   readonly path: string
   /** When the snapshot was saved, in milliseconds since 1970. */
   readonly savedAt: number
-  /** The storage folders whose entries the API has already returned. */
-  readonly alreadyRead: ReadonlySet<string>
+  readonly wasRead: WasRead
   /** The storage folders of the PKI mounts. */
   readonly authorities: ReadonlySet<string>
   readonly isSealed: (key: string) => boolean
@@ -52,16 +55,16 @@ export const mayReadStorage = (api: VaultApi): Promise<boolean> =>
  * @throws {RequestFailed} when the server does not respond
  */
 export async function readEntries(api: VaultApi, options: Options) {
-  const { path, savedAt, alreadyRead, authorities, isSealed, describe, signal, progress } = options
+  const { path, savedAt, wasRead, authorities, isSealed, describe, signal, progress } = options
   const entries = { stored: 0, read: 0, leftOut: 0, removed: 0, sealed: 0, refused: 0, damaged: 0 }
   const named: Entries['named'][number][] = []
   const expiries = new Map([...authorities].map((folder) => [folder, new Expiries(savedAt)]))
 
   async function readEntry(key: string): Promise<keyof typeof entries> {
     if (isSealed(key)) return 'sealed'
-    if (LEFT_OUT.test(key)) return 'leftOut'
+    if (LEFT_OUT.test(key) || UNFINISHED_WRITE.test(key)) return 'leftOut'
     const [, folder = '', rest = ''] = IN_MOUNT.exec(key) ?? []
-    if (alreadyRead.has(folder) && /^[0-9a-f-]{36}\/metadata\//.test(rest)) return 'read'
+    if (await wasRead(folder, rest)) return 'read'
     // The server would redirect or refuse such a path.
     if (/\/\/|\/\.\.?(\/|$)/.test(key)) return 'refused'
     try {
@@ -92,9 +95,8 @@ export async function readEntries(api: VaultApi, options: Options) {
 
 const IN_MOUNT = /^((?:namespaces\/[^/]+\/)?logical\/[^/]+\/)(.*)/s
 
-/** OpenBao takes each entry that it cannot decrypt for one of a sealed namespace. */
 const explain = (error: VaultError): string =>
-  /decrypt|authentication failed|namespace is sealed/i.test(error.errors.join())
+  UNDECRYPTABLE.test(error.errors.join())
     ? 'cannot be decrypted'
     : `cannot be read (${formatVaultErrors(error)})`
 

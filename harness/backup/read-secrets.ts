@@ -10,6 +10,8 @@ type Tally = {
   readonly kv: Kv
   readonly counts: SecretCounts
   readonly names: string[]
+  /** `PATH|VERSION` of each value that KV version 2 has returned. */
+  readonly versions: string[]
   /** The number of folders that have not been listed yet. */
   open: number
   /** The first error of the server. */
@@ -22,7 +24,7 @@ const FIRST = 20
 /**
  * Lists the secrets of KV mounts, and reads them in random order until the time is up.
  * @param budgetMs for all mounts. Reading gets at least half of it, even after a slow listing.
- * @returns the results in the order of `mounts`, with `isSample` set if the time ran out
+ * @returns the results and returned versions in the order of `mounts`, with `isSample` set if the time ran out
  * @throws {RequestFailed} when the server does not respond
  */
 export async function readSecrets(
@@ -34,7 +36,7 @@ export async function readSecrets(
   const start = performance.now()
   const tallies = mounts.map((kv): Tally => {
     const none = { returned: 0, deleted: 0, destroyed: 0, unreadable: 0, denied: 0 }
-    return { kv, counts: { stored: kv.stored, ...none }, names: [], open: 1 }
+    return { kv, counts: { stored: kv.stored, ...none }, names: [], versions: [], open: 1 }
   })
   const folders = tallies.map((tally) => ({ tally, folder: '' }))
   await drain(folders, start + budgetMs / 2, mounts.length, async ({ tally, folder }) => {
@@ -52,7 +54,8 @@ export async function readSecrets(
   await drain(first, end, PARALLEL, read)
   await drain(secrets, end, 0, read)
   const isSample = folders.length + first.length + secrets.length > 0
-  return { results: tallies.map(summarizeTally), isSample }
+  const versions = tallies.map((tally) => tally.versions)
+  return { results: tallies.map(summarizeTally), versions, isSample }
 }
 
 /**
@@ -106,9 +109,13 @@ async function listFolder(api: VaultApi, tally: Tally, folder: string): Promise<
 async function readSecret(api: VaultApi, tally: Tally, name: string): Promise<void> {
   const { url, hasVersions } = tally.kv
   try {
-    const data = await ask<{ data?: unknown }>(api, `${url}${hasVersions ? 'data/' : ''}${name}`)
+    type Read = { data?: unknown; metadata?: { version: number } }
+    const data = await ask<Read>(api, `${url}${hasVersions ? 'data/' : ''}${name}`)
     const value = hasVersions ? data?.data : data
     tally.counts[value == null ? 'unreadable' : 'returned']++
+    if (hasVersions && value != null) {
+      tally.versions.push(`${decodeURIComponent(name)}|${data.metadata?.version}`)
+    }
   } catch (error) {
     if (!(error instanceof VaultError)) throw error
     const outcome = classifyReadError(error, hasVersions)

@@ -183,7 +183,8 @@ async function checkFile(context: Context): Promise<void> {
           available: Math.min(freemem(), process.constrainedMemory() || freemem()),
           total: totalmem(),
         }
-    events.add({ type: 'note', text: checkMemory(backup.snapshot.size, memory) })
+    const text = checkMemory(backup.snapshot.size, memory, keepsAudit(context))
+    events.add({ type: 'note', text })
   }
   const { seal } = backup.snapshot
   if (seal === undefined) throw new Error('the snapshot does not say which keys unseal it')
@@ -191,6 +192,10 @@ async function checkFile(context: Context): Promise<void> {
   requireOwnType(seal, context.ownSeal)
   checkKeySource(seal, context)
 }
+
+/** A procedure or a newer release must find the audit devices of the snapshot. */
+const keepsAudit = ({ procedure, upgradeTo }: Context): boolean =>
+  (procedure ?? upgradeTo) !== undefined
 
 /** Does nothing with `--binary`, or if the container engine is unreachable. */
 async function getImages(context: Context): Promise<void> {
@@ -345,16 +350,18 @@ async function findToken({ token: given, shares, events, secrets, server: { api 
 
 /** Reads and records the server's data. `upgrade` names a newer release. */
 async function recordContents(
-  { backup, file, server, upgradeTo, events }: Context,
+  context: Context,
   token: Secret | undefined,
   excuses: readonly Excuse[],
   progress: Progress,
   upgrade?: string,
 ) {
+  const { backup, file, server, upgradeTo, events } = context
   const options = {
     path: file.path,
     hasToken: token !== undefined,
     isCompared: upgradeTo !== undefined,
+    keepsAudit: keepsAudit(context),
     excuses,
     signal: server.signal,
     progress,
