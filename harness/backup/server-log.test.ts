@@ -32,6 +32,12 @@ test.each([
     'sealed',
     KEK,
   ],
+  [
+    'starts as a standby after that error',
+    [RESTORE, SEALED, UNSEALED, `[ERROR] ${KEK}`, START, SEALED],
+    'sealed',
+    KEK,
+  ],
   ['has a mount with a misleading name', [START, `[INFO]  core: path=${LOADED}`], 'loading'],
   ['cannot revoke an expired lease', [START, REVOKE, LOADED], 'loaded'],
   [

@@ -23,7 +23,9 @@ export function trackLoading(state: Loading, line: string): Loading {
   const [, level, message = ''] = /^\S+ \[(\w+)\] +(.*)/.exec(line) ?? []
   if (state.phase === 'sealed') return state
   const isUnsealed = state.phase === 'locked' && message === 'core: vault is unsealed'
-  if (isUnsealed || message === 'core: post-unseal setup starting') return { phase: 'loading' }
+  // OpenBao also starts as a standby, at any time before or after the error of the new leader.
+  const isStart = message === 'core: post-unseal setup starting' && state.phase !== 'loading'
+  if (isUnsealed || isStart) return { phase: 'loading' }
   if (message === 'core: shutting down prior to restoring snapshot') return { phase: 'idle' }
   const isIdle = state.phase === 'idle' || state.phase === 'locked'
   if (message === 'core: marked as sealed') return { ...state, phase: isIdle ? 'locked' : 'sealed' }
