@@ -19,7 +19,7 @@ beforeAll(async () => {
   await using server = await startOneServer({ keyShares: { shares: 1, threshold: 1 } })
   await server.enableKv2('apps')
   await ask(server.api, 'apps/data/payments', { data: { colour: `${CANARY}-data` } })
-  // The server refuses to issue for this role, and its error quotes the stored domain.
+  // The server refuses the first names for this role, and its errors quote the stored domain.
   await ask(server.api, 'sys/mounts/pki', { type: 'pki' })
   await ask(server.api, 'pki/root/generate/internal', { common_name: 'ca', key_type: 'ec' })
   await ask(server.api, 'pki/roles/web', { allowed_domains: [`${CANARY}-error.test`] })
@@ -33,7 +33,7 @@ beforeAll(async () => {
 })
 
 test.for([
-  { result: 'passed', last: 'true', shown: 'error', because: /./ },
+  { result: 'passed', last: 'true', shown: 'prose', because: /./ },
   {
     result: 'failed',
     last: `ls /${CANARY}`,

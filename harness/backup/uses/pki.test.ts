@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { type VaultApi, VaultError } from '../../cluster/vault/api.ts'
 import { createAuthority } from '../../lib/certificates.ts'
+import { omitForeign } from '../../lib/foreign-text.ts'
 import { usePkiIssuer, usePkiRole } from './pki.ts'
 import type { Place } from './use.ts'
 
@@ -62,4 +63,11 @@ test.each<[string, string, object, (request: Request) => string | undefined]>([
   ],
 ])('a role that %s is %s', async (_, outcome, role, refuse) => {
   expect(await usePkiRole(mountWith(role, refuse), 'web')).toMatchObject({ outcome })
+})
+
+test("the server's refusal of a role is shown, and not recorded", async () => {
+  const place = mountWith({}, () => 'bad setting hunter2')
+  const { text } = await usePkiRole(place, 'web')
+  expect(text).toContain('hunter2')
+  expect(omitForeign(text)).not.toContain('hunter2')
 })
