@@ -57,7 +57,7 @@ spec:
               workingDir: /work
               resources:
                 requests: { cpu: 500m, memory: 2Gi }
-                limits: { memory: 2Gi } # enough for about 200 MB in 150,000 entries
+                limits: { memory: 2Gi } # enough for about 200 MB, or 200,000 secrets
               securityContext:
                 allowPrivilegeEscalation: false
                 capabilities: { drop: [ALL] }

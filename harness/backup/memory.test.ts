@@ -9,6 +9,7 @@ test.each([
   ['10 MB', { bytes: 10e6, entries: 300 }, 27, 336],
   ['100 MB', { bytes: 100e6, entries: 3000 }, 220, 853],
   ['1 GB', LARGE, 2050, 5729],
+  ['100,000 secrets', { bytes: 81.3e6, entries: 200_039 }, 292, 830],
   ['200,000 secrets', { bytes: 132e6, entries: 400_000 }, 486, 1000],
 ])('the estimate for %s is enough, and less than twice the peak', (_, size, tmpfsMb, peakMb) => {
   const { tmpfs, peak } = estimateMemory(size)
