@@ -66,7 +66,7 @@
   limit: 10s
   limit-source: regression guard
   scenarios: [pod-deleted]
-  controls: [leader-misses-sigterm]
+  controls: [slow-election-of-pods]
 
 - title: In Kubernetes, two hosts are drained at once, and clients are served
   source: HLD, production environment

@@ -490,12 +490,9 @@ runs:
     fails-with:
       - { objective: lost-writes, reason: lost-write }
 
-  # On SIGTERM, the leader transfers its leadership, and needs no election timeout.
-  - name: leader-misses-sigterm
+  # A forced deletion cuts preStop short, so the leader is killed, and the others wait for a timeout.
+  - name: slow-election-of-pods
     edits:
-      - - harness/sandbox/kubernetes/chart/templates/vault.tpl
-        - exec /usr/local/bin/docker-entrypoint.sh {{ $program }} server -config=/home/vault/config.hcl
-        - /usr/local/bin/docker-entrypoint.sh {{ $program }} server -config=/home/vault/config.hcl & wait
       - [vault-drill.yaml, "performance-multiplier: 1", "performance-multiplier: 10"]
     command: run pod-deleted --product vault --on kubernetes
     result: failed

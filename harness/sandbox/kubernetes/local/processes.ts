@@ -107,7 +107,7 @@ async function readProcessState({ id, worker }: ContainerdTask): Promise<string 
   return ['', 'Z'].includes(state.trim()) ? undefined : state.trim()
 }
 
-/** Signals all processes of the container, because PID 1 may be a shell in the official charts. */
+/** Signals all processes of the container, because PID 1 is a shell. */
 async function send(task: ContainerdTask, signal: string): Promise<void> {
   try {
     await task.worker.script(`ctr -n k8s.io task kill --all --signal ${signal} ${task.id}`)

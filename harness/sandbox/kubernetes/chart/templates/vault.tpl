@@ -98,10 +98,12 @@ spec:
           imagePullPolicy: {{ $server.image.pullPolicy }}
           resources: {{ toJson $server.resources }}
           command: [/bin/sh, -ec]
+          {{- /* As in the official charts, the shell stays PID 1, so only preStop can send the server SIGTERM. */}}
           args:
             - >-
               sed "s|POD_IP|$POD_IP|g; s|HOSTNAME|$HOSTNAME|g" /vault/config/extraconfig-from-values.hcl > /home/vault/config.hcl;
-              exec /usr/local/bin/docker-entrypoint.sh {{ $program }} server -config=/home/vault/config.hcl
+              /usr/local/bin/docker-entrypoint.sh {{ $program }} server -config=/home/vault/config.hcl;
+              exit
           securityContext:
             {{- include "yaml" (dict "value" (default (dict "allowPrivilegeEscalation" false) $server.statefulSet.securityContext.container) "all" $) | nindent 12 }}
           env:
