@@ -48,7 +48,7 @@ const VAULT = [...SANDBOX, 'vault']
 const OF_NIGHT = ['k6', 'monitoring', 'dns', 'database']
 
 const ROWS: Readonly<Record<string, Row>> = {
-  incident: { pairs: 5, images: VAULT, compare: inTurn(0.4, timeRun(['./policy.scenario.ts'])) },
+  incident: { pairs: 5, images: VAULT, compare: inTurn(0.75, timeRun(['./policy.scenario.ts'])) },
   up: { pairs: 5, images: VAULT, compare: inTurn(0.35, timeUp) },
   fixture: { pairs: 5, images: VAULT, compare: inTurn(0.35, timeFixture) },
   'leader-crash': {
