@@ -129,7 +129,7 @@ async function failInDrill(call: (drill: ReturnType<typeof createDrill>) => Prom
   const context = {
     plan: {},
     cluster: { secrets },
-    events: { add: (event: object) => recorded.push(event) },
+    events: { add: (event: object) => recorded.push(event), clock: { now: () => 0 } },
     signal: new AbortController().signal,
     closing: new AbortController(),
   }

@@ -129,7 +129,7 @@ test.for([
   ['- runs: [a]\n  owner: @ada', 'needs quotes'],
   ['- runs: [a]\n  cause: See\n    issue #42, a slow node', ':3: YAML drops the text'],
   ['- runs: [a]\n  cause: #42 was open', ':2: YAML drops the text'],
-  ['<<<<<<< HEAD\n- runs: [a]\n=======\n', ':1: this line marks a conflict of Git'],
+  ['<<<<<<< HEAD\n- runs: [a]\n=======\n', ':1: a merge conflict begins here'],
   ['runs: [a]', 'begin each entry with "- runs:"'],
   ['- runs: [a]\n  cause: s.Q7dRk2VbN8xTfW3mLzY5cHjA', ':2: remove the secret'],
 ] as const)('the file %j is refused', ([text, says]) => {

@@ -63,13 +63,7 @@ export class DamagedYaml extends YAMLParseError {
   }
 }
 
-const CAUSES = [
-  [/^(<{7}|={7}|>{7})( |$)/, 'this line marks a conflict of Git; resolve the conflict'],
-  [
-    /^ *(- )?[\w-]+: +([@`%]|\w[^#]*:( |$))/,
-    'a text that has ": ", or begins with @, ` or %, needs quotes',
-  ],
-] as const
+const UNQUOTED_TEXT = /^ *(- )?[\w-]+: +([@`%]|\w[^#]*:( |$))/
 
 /** Replaces an error whose line shows a cause that the library's message may not name. */
 function nameCause(error: YAMLError, text: string, lines: LineCounter): YAMLError {
@@ -84,8 +78,10 @@ function nameCause(error: YAMLError, text: string, lines: LineCounter): YAMLErro
       : new YAMLParseError(error.pos, error.code, message)
   }
   if (space !== undefined) return refuseSpace(at, space)
-  const [, message] = CAUSES.find(([pattern]) => pattern.test(line)) ?? []
-  if (message) return new YAMLParseError(error.pos, error.code, message)
+  if (UNQUOTED_TEXT.test(line)) {
+    const message = 'a text that has ": ", or begins with @, ` or %, needs quotes'
+    return new YAMLParseError(error.pos, error.code, message)
+  }
   if (!line.startsWith('```')) return error
   return new DamagedYaml(
     at,
