@@ -1,17 +1,14 @@
-/** The tests of each commit for the code that runs an incident. Their scenarios are in `incidents/`. */
+/** The test of each commit for the code that runs an incident. Its scenario is in `incidents/`. */
 
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { KINDS } from '../../harness/cli/kinds.ts'
 import { judgeDrill } from '../../harness/drill/judge/judge.ts'
-import type { DrillRecord } from '../../harness/drill/record/plan.ts'
 import { findMax } from '../../harness/lib/extremes.ts'
 import { formatMs } from '../../harness/lib/time.ts'
 import { findChecks, ofType } from '../../harness/verdict/record/find-events.ts'
-import { readPlan, readRecord } from '../../harness/verdict/record/read-record.ts'
 import type { Event } from '../../harness/verdict/record/record.ts'
 import { openPage, startBrowser } from '../support/browser.ts'
-import { runDrill } from '../support/run-drill.ts'
+import { runIncidents } from './run-incidents.ts'
 
 test('two incidents run in order, and their report opens in a browser', async () => {
   const { verdict, folder, entry, printed, record } = await runIncidents('repaired')
@@ -84,29 +81,6 @@ test('two incidents run in order, and their report opens in a browser', async ()
   const tile = await page.locator('.tiles li', { hasText: 'Failover' }).first().textContent()
   expect(tile?.replaceAll(/\s+/g, ' ')).toContain(`${formatMs(failover?.value ?? 0)} limit 30 s`)
 })
-
-test('the clean-up does not finish the work of a procedure that has stopped', async () => {
-  const { verdict, printed, record } = await runIncidents('stopped')
-  expect(verdict.result, printed).toBe('failed')
-  const { events, history } = record
-  const [error] = ofType(events, 'error')
-  expect(error?.kind).toBe('step-failed')
-
-  const cleanUp = events.slice(events.indexOf(error as Event))
-  expect(ofType(cleanUp, 'healed')).toHaveLength(1)
-  expect(ofType(cleanUp, 'probe')).toEqual([])
-  const [node] = ofType(events, 'fault')[0]?.nodes ?? []
-  const health = history.findLast(({ lane, key, value }) => {
-    return lane === 'health' && key === node && value !== undefined
-  })
-  expect(health?.value).toBe('sealed')
-})
-
-async function runIncidents(scenario: string) {
-  const run = await runDrill(scenario, '--project', 'tests/integration/incidents')
-  const record = await readRecord(run.folder, readPlan(run.folder, KINDS).kind)
-  return { ...run, record: record as DrillRecord }
-}
 
 /** Returns the events from the first period of a step to its last. */
 function selectStep(events: readonly Event[], step: number): readonly Event[] {
