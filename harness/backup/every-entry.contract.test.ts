@@ -182,7 +182,7 @@ test('a namespace with its own seal is named, and hides no damage elsewhere', as
   const { status, result } = await testAs('sealed', snapshot, server)
   expect(status, result).toBe(0)
   expect(result).toMatch(
-    /namespace tenant\/ is sealed.* a restore also needs 2 of its 3 key shares/,
+    /namespace tenant\/ is sealed.* a restore also needs 2 of its 3 key shares/s,
   )
   const key = listStorageKeys(snapshot).find((each) => /^logical\/.*\/a$/.test(each)) ?? ''
   const damaged = await testAs('sealed', damageEntry(snapshot, key), server)

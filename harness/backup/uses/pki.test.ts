@@ -45,6 +45,12 @@ test.each<[string, string, object, (request: Request) => string | undefined]>([
     {},
     (r) => (r.common_name === 'localhost' ? undefined : refuseName(r)),
   ],
+  [
+    'allows a domain that the server refuses',
+    'idle',
+    { allow_subdomains: true },
+    (r) => (r.common_name === 'localhost' ? undefined : refuseName(r)),
+  ],
   ['allows no name', 'idle', {}, refuseName],
   ['has a template', 'idle', { allowed_domains: ['{{identity.entity.name}}'] }, refuseName],
   ['needs no name', 'used', { require_cn: false }, (r) => r.common_name && refuseName(r)],

@@ -18,6 +18,8 @@ type Role = {
   readonly issuer_ref: string
   readonly key_type: string
   readonly allowed_domains?: readonly string[]
+  readonly allow_subdomains?: boolean
+  readonly allow_bare_domains?: boolean
   readonly require_cn?: boolean
   readonly not_after?: string
 }
@@ -59,16 +61,17 @@ const isAboutName = ({ outcome, text }: Tried, name: string): boolean =>
   (outcome === 'refused' ? text.includes(name) : outcome === 'failed' && text.includes(`"${name}"`))
 
 /** An allowed domain can also be a template, or any other text. */
-const HOST_NAME = /^([a-z\d]([a-z\d-]{0,61}[a-z\d])?\.)*[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/i
+const HOST_NAME = /^([a-z\d]([a-z\d-]{0,61}[a-z\d])?\.)*[a-z\d]([a-z\d-]{0,61}[a-z\d])?\.?$/i
 
-const listNames = ({ allowed_domains = [], require_cn }: Role): readonly string[] => [
-  ...allowed_domains
+/** `localhost` must not stand in for a domain that a role allows, and that the server refuses. */
+function listNames(role: Role): readonly string[] {
+  const own = (role.allowed_domains ?? [])
     .map((domain) => domain.replaceAll('*', 'test'))
     .filter((domain) => HOST_NAME.test(domain))
-    .flatMap((domain) => [`test.${domain}`, domain, `test@${domain}`]),
-  'localhost',
-  ...(require_cn === false ? [''] : []),
-]
+    .flatMap((domain) => [`test.${domain}`, domain, `test@${domain}`])
+  if (own.length > 0 && (role.allow_subdomains || role.allow_bare_domains)) return own
+  return [...own, 'localhost', ...(role.require_cn === false ? [''] : [])]
+}
 
 let requestWithoutName: Promise<string> | undefined
 
