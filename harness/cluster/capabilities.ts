@@ -82,6 +82,11 @@ export type CapabilityTable<Cluster> = {
     readonly namespace: string
     /** Lists the CronJobs of all namespaces. */
     cronJobs(): Promise<readonly CronJob[]>
+    /**
+     * Returns the settings that decide what runs and who reaches it, for each object outside of
+     * `kube-system`. The key is such as `cronjob/NAMESPACE/NAME`.
+     */
+    readObjects(): Promise<Record<string, Record<string, unknown>>>
     /** Runs a CronJob now. @throws unless the job completes within 2 min */
     runCronJob(job: CronJob, signal: AbortSignal): Promise<void>
     /** Gives each pod this time zone, also in place of UTC. `undefined` takes it away. */

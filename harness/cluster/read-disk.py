@@ -6,7 +6,7 @@ format; it has been version 2 since 2014.
 BoltDB is copy-on-write: pages are reused only after a later transaction has committed. So a read
 is consistent if the meta pages are unchanged afterwards.
 """
-import hashlib, json, mmap, os, struct, sys, time, zlib
+import base64, hashlib, json, mmap, os, struct, sys, time, zlib
 
 MAGIC = 0xED0CDAED
 BRANCH, LEAF = 1, 2
@@ -21,6 +21,8 @@ ENTRIES_PER_PART = 256
 END = '\u0100'
 # A longer scan is continued in another request, so that one timeout fits files of any size.
 LONGEST_SCAN_SECONDS = 20
+# A response with values ends after this many bytes.
+LARGEST_BATCH = 4_000_000
 
 
 class Bolt:
@@ -115,16 +117,18 @@ def new_sum():
     return hashlib.sha1(usedforsecurity=False)
 
 
+def scan(bolt, after, last):
+    for key, value in bolt.entries(bolt.bucket(b'data'), after.encode('latin-1')):
+        name = key.decode('latin-1')
+        if name > last:
+            return
+        yield name, value
+
+
 def list_entries(bolt, ranges):
-    root = bolt.bucket(b'data')
     for each in ranges:
-        found = []
-        for key, value in bolt.entries(root, each['after'].encode('latin-1')):
-            name = key.decode('latin-1')
-            if name > each['last']:
-                break
-            found.append([name, hashlib.sha256(value).hexdigest()])
-        yield found
+        found = scan(bolt, each['after'], each['last'])
+        yield [[name, hashlib.sha256(value).hexdigest()] for name, value in found]
 
 
 def while_unchanged(bolt, items):
@@ -139,8 +143,29 @@ def while_unchanged(bolt, items):
             raise
 
 
+def read_values(path, ranges):
+    """Returns the entries of these ranges with their values. After a commit, the scan resumes."""
+    found, size = [], 0
+    bolt = Bolt(path)
+    for each in ranges:
+        after = each['after']
+        while True:
+            for name, value in while_unchanged(bolt, scan(bolt, after, each['last'])):
+                found.append([name, base64.b64encode(value).decode()])
+                after, size = name, size + len(name) + len(value)
+                if size > LARGEST_BATCH:
+                    return {'items': found, 'isCut': True}
+            if bolt.is_unchanged():
+                break
+            os.close(bolt.file)
+            bolt = Bolt(path)
+    return {'items': found}
+
+
 def main():
     request = json.load(sys.stdin)
+    if 'values' in request:
+        return print(json.dumps(read_values(sys.argv[1], request['values'])))
     bolt = Bolt(sys.argv[1])
     position = next(while_unchanged(bolt, read_position(bolt)), None)
     items = []

@@ -11,9 +11,14 @@ type Comparison = {
 
 /**
  * A request to read-disk.py. With `after`, it returns checksums of the key ranges after that key.
- * With `ranges`, it returns their entries. With neither, it returns only the Raft position.
+ * With `ranges`, it returns their entries. With neither, it returns only the Raft position. With
+ * `values`, it returns no position, but the keys of those ranges with their values in Base64.
  */
-export type DiskRequest = { readonly after?: string; readonly ranges?: readonly Range[] }
+export type DiskRequest = {
+  readonly after?: string
+  readonly ranges?: readonly Range[]
+  readonly values?: readonly Range[]
+}
 
 /**
  * The response of read-disk.py. If the server writes during the scan, `items` is incomplete.
@@ -22,18 +27,20 @@ export type DiskRequest = { readonly after?: string; readonly ranges?: readonly 
 export type DiskResponse<Item> = {
   readonly position: string | null
   readonly items: readonly Item[]
+  /** Set if `values` has more entries than one response holds. */
+  readonly isCut?: true
 }
 
 /** Returns at least one item for each node, all read at the same Raft index. */
 type ReadAll = <Item>(request: DiskRequest) => Promise<(readonly Item[])[]>
 
 /** A range of storage keys, from `after` (exclusive) to `last` (inclusive), decoded as Latin-1. */
-type Range = { readonly after: string; readonly last: string }
+export type Range = { readonly after: string; readonly last: string }
 type Part = Range & { readonly entries: number; readonly sum: string }
 type Entry = readonly [key: string, sha256: string]
 
 /** Sorts after every key, and so marks the end of the last part. */
-const END = '\u0100'
+export const END = '\u0100'
 /** Limits one response to about 16,000 entries. */
 const RANGES_PER_REQUEST = 64
 

@@ -1,15 +1,22 @@
 /** Reads and writes the Protocol Buffers wire format without a schema. */
 
 /** Returns all length-delimited values (strings, bytes, messages) of field number `wanted`. */
-export function decodeFields(message: Buffer = Buffer.alloc(0), wanted: number): readonly Buffer[] {
-  const found: Buffer[] = []
+export const decodeFields = (message: Buffer | undefined, wanted: number): readonly Buffer[] =>
+  listValues(message, wanted).filter((value) => typeof value !== 'number')
+
+/** Returns the integer or the boolean in field number `wanted`. An absent field is 0. */
+export const decodeInteger = (message: Buffer | undefined, wanted: number): number =>
+  listValues(message, wanted).find((value) => typeof value === 'number') ?? 0
+
+function listValues(message: Buffer = Buffer.alloc(0), wanted: number) {
+  const found: (Buffer | number)[] = []
   for (let at = 0; at < message.length; ) {
     const tag = decodeVarint(message, at)
     if (tag === undefined) break
     const value =
       tag.number % 8 === 2 ? decodeBytes(message, tag.end) : decodeVarint(message, tag.end)
     if (value === undefined) break
-    if ('bytes' in value && tag.number >> 3 === wanted) found.push(value.bytes)
+    if (tag.number >> 3 === wanted) found.push('bytes' in value ? value.bytes : value.number)
     at = value.end
   }
   return found

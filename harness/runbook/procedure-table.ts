@@ -44,6 +44,12 @@ type Row<Condition extends string> = {
 /** Conditions for a working cluster. An empty cluster fails them: it lacks the clients' token. */
 const SERVES = ['all-nodes-vote', 'writes-succeed'] as const
 
+/** A restored server has outdated database leases, and may lack the password of its connections. */
+const UNLOCKS_DATABASES = [
+  'removes leases */creds/*',
+  'changes entries */config/*/password',
+] as const
+
 const NEW_KEY_SETTINGS = [
   'changes settings TagResource *',
   'changes settings EnableKeyRotation *',
@@ -54,6 +60,10 @@ const NEW_KEY_SHARES = [
   'adds key-shares',
   'changes key-shares',
   'removes key-shares AWSPENDING',
+  'changes entries core/seal-config',
+  'changes entries core/recovery-config',
+  // New unseal keys come with a new root key.
+  'changes entries sys/rotate/root',
 ] as const
 
 /**
@@ -72,12 +82,14 @@ const TABLE = {
     role: 'restore-in-place',
     needs: ['bucket'],
     postcondition: ['data-replaced', ...SERVES],
+    changes: UNLOCKS_DATABASES,
     title: /restor.*(in.place|running|existing)|roll.?back.*(data|snapshot)|go back/i,
   },
   'restore-cluster': {
     role: 'restore',
     needs: ['new-hosts', 'bucket'],
     postcondition: [...SERVES, 'backups-continue'],
+    changes: UNLOCKS_DATABASES,
     title: /restor|rebuild|(total|complete|full).*loss|(everything|all).* (gone|lost)/i,
   },
   backup: {
@@ -108,7 +120,12 @@ const TABLE = {
     title: /start|crash|\bdown\b/i,
   },
 
-  'after-restore': { needs: ['bucket'], postcondition: ['revocations-repeated', 'roles-unlocked'] },
+  'after-restore': {
+    needs: ['bucket'],
+    postcondition: ['revocations-repeated', 'roles-unlocked'],
+    // The revocations of tokens, certificates and secret IDs.
+    changes: ['removes leases', 'changes entries */cert/*', 'changes entries *auth/*/role/*'],
+  },
   'audit-blocked': { postcondition: ['writes-succeed'] },
   'check-readiness': { needs: ['bucket', 'replicas'], postcondition: ['newest-backup-tested'] },
   'generate-root-token': {
@@ -123,7 +140,7 @@ const TABLE = {
   'monthly-drill': {
     needs: ['bucket'],
     postcondition: ['all-disks-new', ...SERVES],
-    changes: ['adds backups'],
+    changes: ['adds backups', 'changes secrets secret/tenants/drill-*', ...UNLOCKS_DATABASES],
   },
   'out-of-memory': { postcondition: ['nodes-started'] },
   'raise-trailing-logs': { postcondition: ['all-nodes-vote'], changes: ['changes raft-peers'] },
@@ -135,12 +152,12 @@ const TABLE = {
   'recovery-mode': { postcondition: SERVES },
   'region-failback': {
     postcondition: ['first-region-serves', ...SERVES, 'second-region-closed'],
-    changes: ['adds raft-peers', 'removes raft-peers'],
+    changes: ['adds raft-peers', 'removes raft-peers', ...UNLOCKS_DATABASES],
   },
   'region-failover': {
     needs: ['bucket'],
     postcondition: ['second-region-serves', ...SERVES],
-    changes: ['adds raft-peers', 'removes raft-peers'],
+    changes: ['adds raft-peers', 'removes raft-peers', ...UNLOCKS_DATABASES],
   },
   'renew-certificate': { postcondition: ['certificate-renewed'] },
   'renew-seal-token': {
@@ -163,7 +180,10 @@ const TABLE = {
   },
   'restart-balancer': { postcondition: ['writes-succeed'] },
   'restore-key': { role: 'start', postcondition: ['kms-key-enabled', 'nodes-started'] },
-  'rotate-barrier-key': { postcondition: ['barrier-key-new'] },
+  'rotate-barrier-key': {
+    postcondition: ['barrier-key-new'],
+    changes: ['changes entries sys/rotate'],
+  },
   'rotate-kms-key': {
     postcondition: ['nodes-started', 'kms-key-replaced'],
     changes: [

@@ -5,10 +5,8 @@
 
 import { noLostWrites, noOutage, runbook, StepFailed, scenario, step } from 'vault-drill'
 import { readInventory } from '../../harness/drill/checks/side-effects/inventory.ts'
-import {
-  findChanges,
-  READABLE_WITHIN_MS,
-} from '../../harness/drill/checks/side-effects/side-effects.decide.ts'
+import { READABLE_WITHIN_MS } from '../../harness/drill/checks/side-effects/side-effects.decide.ts'
+import { findChanges } from '../../harness/drill/checks/store/differences.decide.ts'
 import { type InternalDrill, withInternals } from '../../harness/drill/session/drill-api.ts'
 import { HOME } from '../../harness/lib/files.ts'
 import { NotYet, until } from '../../harness/lib/until.ts'
@@ -133,21 +131,20 @@ async function observe({ cluster, signal }: InternalDrill) {
     servers[node] = state?.running && state.startedAt
   }
   const readAll = async () => {
-    const reading = await readInventory(cluster, true)
+    const reading = await readInventory(cluster)
     const [why] = Object.values(reading.unread)
     if (why !== undefined) throw new NotYet(why)
     return reading
   }
   const wait = { withinMs: READABLE_WITHIN_MS, signal }
-  const { items, values, settings } = await until('the inventory is read', readAll, wait)
+  const { items } = await until('the inventory is read', readAll, wait)
   const host = await cluster.operator()
   const others = {
-    ...settings,
     ...servers,
     'the leader': await cluster.waitForLeader(),
     'the on-call token': await host.script('sha256sum ~/.vault-token'),
   }
-  return { items: { ...items, secrets: values }, others }
+  return { items, others }
 }
 
 type Observed = Awaited<ReturnType<typeof observe>>

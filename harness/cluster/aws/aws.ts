@@ -215,16 +215,12 @@ export type LoggedRequest = {
   readonly name: string
   readonly isWrite: boolean
   readonly error?: string | undefined
-  /** Vault's descriptions of the caller's token, and of the token that the request has created. */
+  /** Vault's description of the caller's token. */
   readonly caller?: LoggedToken | undefined
-  readonly created?: LoggedToken | undefined
-  /** The HMAC of the token or the accessor that the request revokes. */
-  readonly revokes?: string | undefined
 }
 
-/** A token in Vault's audit log. The token and its accessor are HMACs, and the TTL is in seconds. */
+/** A token in Vault's audit log. Its accessor is an HMAC, and the TTL is in seconds. */
 export type LoggedToken = {
-  readonly client_token?: string
   readonly accessor?: string
   readonly policies?: readonly string[]
   readonly token_ttl?: number

@@ -50,6 +50,7 @@ const OF_MOUNTS = {
     [/^revoked\/(.+)/, 'revocation of the certificate', 'cert/$1'],
     [/^config\/issuer\/(.+)/, 'issuer', 'issuers/$1'],
     [/^config\/key\/(.+)/, 'key', 'keys/$1'],
+    [/^urls$/, 'configuration', 'config/urls'],
     [/^(?:unified-)?(?:crls?(?:\/|$)|delta-(?:crl|wal))/, 'revocation list'],
     [/^config\/(?:legacyMigrationBundleLog|migrationLog|auto-tidy-last-run)$/, 'internal state'],
   ],
@@ -92,7 +93,7 @@ const OF_ANY_MOUNT = [
   [/^static-role\/(.+)/, 'static role'],
   [/^user\/(.+)/, 'user', 'users/$1'],
   [/^group\/(.+)/, 'group', 'groups/$1'],
-  [/^config$/, 'configuration'],
+  [/^config(?:\/.+)?$/, 'configuration'],
   [/^salt$/, 'internal key'],
   [/^wal\//, 'internal state'],
 ] as const
@@ -116,7 +117,7 @@ const OF_SERVER = [
   [/^core\/plugin-catalog\/(.+)/, 'plugin', 'sys/plugins/catalog/$1'],
   [/^core\/raft\/autopilot\/configuration$/, 'autopilot configuration'],
   [/^core\/keyring$/, 'keyring'],
-  [/^core\/(?:master|root-key|hsm\/barrier-unseal-keys)$/, 'root key'],
+  [/^core\/(?:master|root-key|hsm\/barrier-unseal-keys)$/, 'root key', 'sys/rotate/root'],
   [/^core\/(?:shamir-kek|recovery-key)$/, 'unseal or recovery key'],
   [/^core\/(?:seal|recovery)-config$/, 'seal configuration'],
 ] as const

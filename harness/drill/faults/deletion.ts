@@ -34,10 +34,10 @@ export const SECRETS_DELETED: FaultKind = {
   },
   isRepairable: true,
   keepsWrites: true,
-  changes: (_, { found }) =>
-    Object.keys(found).flatMap(
-      (path) => [`removes secrets ${path}`, `changes secrets ${path}`] as const,
-    ),
+  changes: (_, { found, settings }) => [
+    `removes secrets ${parseFolder(settings.path)}*`,
+    ...Object.keys(found).map((path) => `changes secrets ${path}` as const),
+  ],
   async prepare(cluster, { settings: { path } }) {
     const folder = parseFolder(path)
     const { metadataUrl } = await requireMount(cluster, folder.slice(0, -1))

@@ -128,6 +128,7 @@ const NAMESPACE_LOST: FaultKind<'namespace'> = {
   description: "deletes Vault's namespace, with its pods, volumes, Services and jobs",
   selectors: ['all'],
   isRepairable: true,
+  changes: ({ can }) => [`removes kubernetes */${can.workloads?.namespace}/*`],
   inject: ({ can }) => can.namespace.delete(),
   witness: (cluster) => [() => checkNamespaceGone(cluster)],
 }
@@ -140,6 +141,7 @@ const KUBERNETES_LOST: FaultKind<'namespace' | 'rebuild'> = {
   description:
     'replaces Kubernetes with an empty one that has a new CA, new keys and new UIDs; the operator gets its kubeconfig',
   selectors: ['all'],
+  changes: () => ['removes kubernetes'],
   isRepairable: true,
   prepare: async ({ can }) => ({ id: await can.rebuild.id() }),
   inject: ({ can }) => can.rebuild.replace(),

@@ -69,7 +69,6 @@ test('a missing mount stands for its content', () => {
     missing('secrets-engines', 'shop/'),
     missing('secrets', 'shop/db'),
     missing('entries', 'auth/approle/role/a'),
-    missing('settings', 'auth/approle/role/a'),
   ]
   expect(judge(items).measured).toBe(
     'the secrets engine shop/ is missing, the entry auth/approle/role/a is missing',

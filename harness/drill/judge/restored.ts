@@ -10,7 +10,7 @@ import type { Plan } from '../record/plan.ts'
  * An item that a fault has added, changed or removed. Each state has only what an operator can set,
  * and no generated ID. It is `undefined` while the item does not exist.
  */
-export type TouchedItem = Pick<Change, 'part' | 'name'> & {
+export type TouchedItem = Pick<Change, 'part' | 'name' | 'noun'> & {
   readonly before: unknown
   readonly afterFault: unknown
   /** The state after the repair. */
@@ -67,20 +67,21 @@ function classify({ before, afterFault, now, inSnapshots }: TouchedItem) {
 /** Leaves out the content of a missing mount, and the settings of a missing role. */
 function toChanges(items: readonly TouchedItem[]): readonly Change[] {
   const changes = items.map(
-    ({ part, name, now }): Change => ({
+    ({ part, name, noun, now }): Change => ({
       verb: now === undefined ? 'removes' : 'changes',
       part,
       name,
+      ...(noun && { noun }),
     }),
   )
   const folders = changes.filter(({ verb }) => verb === 'removes').flatMap(listFolders)
-  return changes.filter(({ part, name }) => {
-    const path = part === 'settings' ? `${name}/` : name
-    return !IN_MOUNTS.includes(part) || !folders.some((folder) => path.startsWith(folder))
-  })
+  return changes.filter(
+    ({ part, name }) =>
+      !IN_MOUNTS.includes(part) || !folders.some((folder) => name.startsWith(folder)),
+  )
 }
 
-const IN_MOUNTS: readonly Change['part'][] = ['secrets', 'entries', 'settings']
+const IN_MOUNTS: readonly Change['part'][] = ['secrets', 'entries']
 
 /** Returns the API path below which a mount, a role or a key has its settings. */
 export function listFolders({ part, name }: Change): readonly string[] {
@@ -89,8 +90,8 @@ export function listFolders({ part, name }: Change): readonly string[] {
   return part === 'entries' ? [`${name}/`] : []
 }
 
-const nameItem = ({ part, name }: Pick<Change, 'part' | 'name'>): string =>
-  `the ${PARTS[part]} ${name}`
+const nameItem = ({ part, name, noun }: Pick<Change, 'part' | 'name' | 'noun'>): string =>
+  `the ${noun ?? PARTS[part]} ${name}`
 
 const describeAll = (changes: readonly Change[]): string =>
   listFew(

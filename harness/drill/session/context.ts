@@ -3,15 +3,17 @@
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Alert } from '../../cluster/monitoring.ts'
 import { type Operator, openOperator, type ProcedureOptions } from '../../runbook/operator.ts'
-import { PROCEDURES } from '../../runbook/procedure-table.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
+import { type Change, covers } from '../../verdict/record/changes.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { Applications } from '../applications/applications.ts'
-import { readUserRequests } from '../checks/postconditions/requests.ts'
+import { readUserAwsRequests } from '../checks/postconditions/requests.ts'
 import { ProcedureChecks } from '../checks/procedure-checks.ts'
-import { readInventory, readLastingWrites } from '../checks/side-effects/inventory.ts'
+import { readInventory } from '../checks/side-effects/inventory.ts'
 import { SideEffects } from '../checks/side-effects/side-effects.decide.ts'
-import { isFunctionFault } from '../record/effects.ts'
+import { findLastingWrites } from '../checks/side-effects/writes.decide.ts'
+import type { Item } from '../checks/store/item.ts'
+import { listOmitted } from '../checks/store/read-store.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Step } from '../scenario/steps.ts'
 import { DeletionClient } from '../traffic/deletion-client.ts'
@@ -93,27 +95,32 @@ export function createContext(setup: SessionSetup): Context {
   }
 }
 
+/** A cluster may serve several scenarios, and keeps what their procedures have created. */
+const createdSecrets = new WeakMap<Cluster, Map<string, Item | undefined>>()
+
 function createSideEffects(setup: SessionSetup, probeRequests: ReadonlySet<string>): SideEffects {
-  const { plan, cluster, events } = setup
-  const source = { cluster, events, probeRequests, hasOtherClients: hasOtherClients(setup) }
+  const { cluster, events } = setup
+  const created = createdSecrets.get(cluster) ?? new Map()
+  createdSecrets.set(cluster, created)
+  const seeded = cluster.data.options.secrets?.paths ?? []
+  // Clients write secrets, but not those of `server.secrets`, and they end their own sessions.
+  const isAsOfClients = (change: Change): boolean =>
+    change.part === 'leases' || (covers('changes secrets', change) && !seeded.includes(change.name))
   return new SideEffects({
     ...setup,
-    ...source,
-    read: () => readInventory(cluster, hasUserProcedures(plan) || plan.steps.some(isFunctionFault)),
-    async readWrites(sinceMs, earlier) {
-      const requests = await readUserRequests(source, sinceMs)
-      return requests.length === 0 ? [] : readLastingWrites(cluster, requests, earlier)
-    },
+    probeRequests,
+    created,
+    omitted: listOmitted(cluster),
+    mayBeOfClients: (change) => hasOtherClients(setup) && isAsOfClients(change),
+    read: () => readInventory(cluster),
+    readWrites: async (sinceMs) =>
+      findLastingWrites(await readUserAwsRequests({ cluster, events }, sinceMs)),
   })
 }
 
 /** Whether applications or the user's k6 script send requests that look like those of a procedure. */
 export const hasOtherClients = ({ applications, plan }: SessionSetup): boolean =>
   applications !== undefined || plan.load?.script !== undefined
-
-const hasUserProcedures = ({ runbook, steps }: Plan): boolean =>
-  runbook !== undefined ||
-  steps.some(({ procedures }) => procedures.some((name) => !PROCEDURES.has(name)))
 
 /** Lists the objectives of the current step, with the limits of the project and the command line. */
 export const listCurrentObjectives = ({ plan, current }: Context): Plan['objectives'] =>

@@ -36,7 +36,7 @@ type Opened = Storage & {
 type Unseal = (name: string) => Promise<Buffer>
 
 /** An encrypted value starts with the key's term (4 bytes) and the format (1 byte). */
-const HEADER_BYTES = 5
+export const HEADER_BYTES = 5
 /** Barrier format 2 authenticates the entry's key as well as its value. */
 const FORMAT = 2
 export const NONCE_BYTES = 12

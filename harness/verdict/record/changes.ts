@@ -9,6 +9,7 @@ export const PARTS = {
   'auth-methods': 'auth method',
   secrets: 'secret',
   entries: 'entry',
+  leases: 'leases of',
   'raft-peers': 'Raft peer',
   autopilot: 'autopilot setting',
   backups: 'backup',
@@ -16,6 +17,7 @@ export const PARTS = {
   'kms-keys': 'KMS key',
   'kms-aliases': 'KMS alias',
   'key-shares': 'stored key shares',
+  kubernetes: 'Kubernetes object',
   settings: 'setting',
   'root-tokens': 'root token',
 } as const
@@ -29,6 +31,8 @@ export type Change = {
   readonly verb: z.infer<typeof Verb>
   readonly part: Part
   readonly name: string
+  /** Such as `role`, if the noun of the part says less. */
+  readonly noun?: string
   /** For display: `PendingDeletion, was Enabled`. Never the text of a policy. */
   readonly detail?: string
 }
@@ -42,6 +46,12 @@ export const CHANGE_RULE = new RegExp(
 /** Whether a rule covers a change. `*` in its name matches any text. */
 export function covers(rule: string, { verb, part, name }: Change): boolean {
   const [, ruleVerb, rulePart, pattern = '*'] = CHANGE_RULE.exec(rule) ?? []
+  if (rulePart === 'settings' && part === 'entries') {
+    // Such a rule names a request. A write may add the entry, or set one field by a longer path.
+    const isVerb = ruleVerb === verb || (ruleVerb === 'changes' && verb === 'adds')
+    const isField = verb === 'changes' && pattern.startsWith(`${name}/`)
+    return isField || (isVerb && matchesPattern(pattern, name))
+  }
   return ruleVerb === verb && rulePart === part && matchesPattern(pattern, name)
 }
 

@@ -34,9 +34,8 @@ type AuditEntry = {
     readonly operation: string
     readonly path: string
     readonly namespace?: { readonly path?: string }
-    readonly data?: { readonly token?: string; readonly accessor?: string }
   }
-  readonly response?: { readonly data?: { readonly error?: string }; readonly auth?: LoggedToken }
+  readonly response?: { readonly data?: { readonly error?: string } }
 }
 
 /** Returns the requests in an audit log that a procedure may have sent. */
@@ -48,12 +47,9 @@ export function parseAuditLog(
     // A killed server or a full disk leaves half a line.
     const entry = parseJson(line) as AuditEntry | undefined
     if (entry?.request === undefined) return []
-    const { operation, path, namespace, data } = entry.request
+    const { operation, path, namespace } = entry.request
     if (isOfDrill(path) || (hasOtherClients && !/^sys\/(?!leases|wrapping|internal)/.test(path)))
       return []
-    const revoked = /revoke-self$/.test(path)
-      ? entry.auth?.accessor
-      : (data?.token ?? data?.accessor)
     const fullPath = path.startsWith(namespace?.path ?? '') ? path : `${namespace?.path}${path}`
     const verb = /create|update|patch/.test(operation) ? 'write' : operation
     // The text of an error in the response is hashed.
@@ -65,8 +61,6 @@ export function parseAuditLog(
       name: `${verb} ${fullPath.replace(/(?<=raft\/snapshot)-force$/, '')}`,
       isWrite: verb === 'write' || verb === 'delete',
       caller: entry.auth,
-      created: path.startsWith('auth/token/renew') ? undefined : entry.response?.auth,
-      revokes: path.startsWith('auth/token/revoke') ? revoked : undefined,
       error: error
         ?.replaceAll(/^\d+ errors? occurred:|\*/g, '')
         .trim()

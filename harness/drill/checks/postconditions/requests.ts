@@ -31,23 +31,33 @@ type Source = Pick<ProcedureRun, 'cluster' | 'events' | 'probeRequests'> & {
  * @param sinceMs on the clock of the run
  */
 export async function readUserRequests(
-  { cluster, events, hasOtherClients, probeRequests }: Source,
+  source: Source,
   sinceMs: number,
+): Promise<readonly LoggedRequest[]> {
+  const { cluster, hasOtherClients, probeRequests } = source
+  const readVault = async () =>
+    decide.parseAuditLog(await cluster.filterAuditLogs(decide.AUDIT_FILTER), { hasOtherClients })
+  const both = [readDuringSteps(source, sinceMs, readVault), readUserAwsRequests(source, sinceMs)]
+  return (await Promise.all(both))
+    .flat()
+    .filter(({ name }) => !probeRequests?.has(name))
+    .toSorted((a, b) => a.atMs - b.atMs)
+}
+
+/** Like {@link readUserRequests}, but only for AWS. */
+export const readUserAwsRequests = (source: Pick<Source, 'cluster' | 'events'>, sinceMs: number) =>
+  readDuringSteps(source, sinceMs, () => readAwsRequests(source.cluster.data.awsUrl))
+
+async function readDuringSteps(
+  { cluster, events }: Pick<Source, 'cluster' | 'events'>,
+  sinceMs: number,
+  read: () => Promise<readonly LoggedRequest[]>,
 ): Promise<readonly LoggedRequest[]> {
   const steps = listUserSteps(events, sinceMs)
   if (steps.length === 0) return []
   const offsetMs = cluster.now() - events.clock.now()
-  const [audit, ofAws] = await Promise.all([
-    cluster.filterAuditLogs(decide.AUDIT_FILTER),
-    readAwsRequests(cluster.data.awsUrl),
-  ])
   const isInStep = (at: number) => steps.some(({ from, to }) => from <= at && at <= to + SLACK_MS)
-  // The EXIT trap of a page runs after its last step, and may revoke a token then.
-  const isOfUser = ({ atMs, revokes, error }: LoggedRequest) =>
-    revokes && !error ? atMs - offsetMs >= sinceMs : isInStep(atMs - offsetMs)
-  return [...decide.parseAuditLog(audit, { hasOtherClients }), ...ofAws]
-    .filter((request) => isOfUser(request) && !probeRequests?.has(request.name))
-    .toSorted((a, b) => a.atMs - b.atMs)
+  return (await read()).filter(({ atMs }) => isInStep(atMs - offsetMs))
 }
 
 /** Both clocks are read in whole milliseconds. */

@@ -7,10 +7,13 @@ export type InventoryDiff = {
   /** A change is intended if it is a procedure's `job`, or `declared` in the project file. */
   readonly changes: readonly (Change & { readonly meant: 'job' | 'declared' | 'no' })[]
   readonly unread: readonly { readonly part: Part; readonly why: string }[]
+  /** What was left out for its size, such as `entities`. */
+  readonly omitted?: readonly string[] | undefined
 }
 
 /** Builds the result of the side-effect check, which fails on any unintended change. */
-export function checkSideEffects({ procedures, changes, unread }: InventoryDiff): EventBody {
+export function checkSideEffects(diff: InventoryDiff): EventBody {
+  const { procedures, changes, unread, omitted = [] } = diff
   const { job = [], declared, no: unintended } = Object.groupBy(changes, ({ meant }) => meant)
   const procedure = procedures.join(' or ')
   const texts = { title: 'Side effects of procedures', procedure, detail: describeAll(job) }
@@ -24,15 +27,18 @@ export function checkSideEffects({ procedures, changes, unread }: InventoryDiff)
     const saw = `it is unknown whether ${procedure} changed ${parts}: ${unread[0].why}`
     return { ...about, outcome: 'not-checked', saw }
   }
-  const saw = declared && `declared in runbook.side-effects: ${procedure} ${describeAll(declared)}`
-  return { ...about, outcome: 'met', saw: saw ?? '' }
+  const saw = [
+    declared && `declared in runbook.side-effects: ${procedure} ${describeAll(declared)}`,
+    omitted.length > 0 && `all was compared except for the ${omitted.join(' and the ')}`,
+  ]
+  return { ...about, outcome: 'met', saw: saw.filter(Boolean).join('; ') }
 }
 
 const PAST = { adds: 'added', changes: 'changed', removes: 'removed' } as const
 
 const describeAll = (changes: readonly Change[]): string =>
   changes
-    .map(({ verb, part, name, detail }) => {
-      return `${PAST[verb]} the ${PARTS[part]} ${name}${detail ? ` (${detail})` : ''}`
+    .map(({ verb, part, name, noun = PARTS[part], detail }) => {
+      return `${PAST[verb]} the ${noun} ${name}${detail ? ` (${detail})` : ''}`
     })
     .join(', ')

@@ -1,4 +1,3 @@
-import { expect, test } from 'vitest'
 import { mapOf, testDecision } from '../../../../tests/support/test-decision.ts'
 import { NotYet } from '../../../lib/until.ts'
 import * as decide from './inventory.decide.ts'
@@ -7,29 +6,6 @@ testDecision(decide.onlyLeader, [
   ['one node leads', [mapOf({ a: 'standby', b: 'leader' })], 'b'],
   ['none leads', [mapOf({ a: 'sealed' })], new NotYet('0 nodes report that they lead')],
   ['two lead', [mapOf({ a: 'leader', b: 'leader' })], new NotYet('2 nodes report that they lead')],
-])
-
-const ofTypes = (...types: string[]) => Object.fromEntries(types.map((type) => [type, { type }]))
-const plugins = ofTypes('filesystem', 'identity-broker')
-const kv = { type: 'kv', accessor: 'kv_1' }
-
-testDecision(decide.mounts, [
-  [
-    'a mount has settings',
-    [{ 'kv/': { ...kv, options: { version: '2' }, config: { max_lease_ttl: 60 } } }],
-    { 'kv/': { ...kv, version: '2', max_lease_ttl: 60 } },
-  ],
-  [
-    'all are built in',
-    [ofTypes('system', 'ns_identity', 'cubbyhole', 'agent_registry', 'agent-registry')],
-    {},
-  ],
-  ['plugins have similar names', [plugins], plugins],
-  ['there is none', [null], {}],
-])
-
-testDecision(decide.policy, [
-  ['white space surrounds it', [' abc\n'], { 'hash of text': 'ba7816bf8f01' }],
 ])
 
 testDecision(decide.autopilot, [
@@ -81,10 +57,3 @@ testDecision(decide.keyShares, [
   ['it is deleted', [[{ ...secret, DeletedDate: new Date(0) }]], {}],
   ['there is only another one', [[{ ...secret, Name: 'other' }]], {}],
 ])
-
-test('a transit key changes when it is recreated or trimmed, but not when it is rotated', () => {
-  const before = decide.transitKey({ keys: { 1: 100 } })
-  expect(decide.transitKey({ keys: { 1: 100, 2: 200 } })).toEqual(before)
-  expect(decide.transitKey({ keys: { 1: 200 } })).not.toEqual(before)
-  expect(decide.transitKey({ keys: { 2: 200 } })).not.toEqual(before)
-})

@@ -1,14 +1,9 @@
-import { hash, randomUUID } from 'node:crypto'
 import type { AliasListEntry, KeyMetadata } from '@aws-sdk/client-kms'
 import type { SecretListEntry } from '@aws-sdk/client-secrets-manager'
 import { KEY_SHARES_SECRET } from '../../../cluster/aws/aws.ts'
-import { canonicalPolicy } from '../../../cluster/vault/canonical.ts'
 import type { Health } from '../../../cluster/vault/health.ts'
-import { BUILT_IN_ENGINE, type MountTable } from '../../../cluster/vault/mounts.ts'
 import { NotYet } from '../../../lib/until.ts'
-
-/** The compared settings of each item, by the item's name. */
-export type Items = Record<string, Readonly<Record<string, unknown>>>
+import { createItem, type Items } from '../store/item.ts'
 
 /** Returns the node that leads. @throws {NotYet} unless there is exactly one */
 export function onlyLeader(healths: ReadonlyMap<string, Health | undefined>): string {
@@ -17,43 +12,24 @@ export function onlyLeader(healths: ReadonlyMap<string, Health | undefined>): st
   return leaders[0] as string
 }
 
-const mapValues = <From, To>(record: Readonly<Record<string, From>>, map: (value: From) => To) =>
-  Object.fromEntries(Object.entries(record).map(([name, value]) => [name, map(value)]))
-
-/** Includes each mount's accessor, which alone reveals that the mount was recreated empty. */
-export function mounts(listed: MountTable | null): Items {
-  const ofUsers = Object.entries(listed ?? {}).filter(([, { type }]) => !BUILT_IN_ENGINE.test(type))
-  return mapValues(Object.fromEntries(ofUsers), ({ type, accessor, options, config }) => {
-    return { type, accessor, ...options, ...config }
-  })
-}
-
-/** A policy is compared by its hash, so that its text never reaches a record. */
-export const policy = (text: string) => ({
-  'hash of text': hash('sha256', canonicalPolicy(text)).slice(0, 12),
-})
-
-const SALT = randomUUID()
-
-/** A secret is compared by a salted hash, because a record must not help to guess its value. */
-export const secret = (data: unknown) => ({
-  'hash of value': hash('sha256', `${SALT}${JSON.stringify(data)}`).slice(0, 12),
-})
-
-/** A rotation keeps a key's oldest usable version. If that changes, ciphertexts are unreadable. */
-export const transitKey = ({ keys = {} }: { keys?: object }) => ({
-  'hash of oldest version': hash('sha256', JSON.stringify([Object.entries(keys)[0]])).slice(0, 12),
-})
-
 /** Converts the autopilot configuration to one inventory item per setting. */
 export const autopilot = (settings: Record<string, unknown>): Items =>
-  mapValues(settings, (value) => ({ value }))
+  Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, { value }]))
 
-type Peers = { config: { servers: { address: string; voter: boolean }[] } }
+export type Peers = { config: { servers: { address: string; voter: boolean }[] } }
 
 /** Keys the peers by address, because a node without `node_id` gets a new ID with a new disk. */
 export const peers = ({ config }: Peers): Items =>
   Object.fromEntries(config.servers.map(({ address, voter }) => [address, { voter }]))
+
+/** A procedure may install what is missing. Only a new network policy takes something away. */
+export const objects = (all: Readonly<Record<string, object>>): Items =>
+  Object.fromEntries(
+    Object.entries(all).map(([name, fields]) => [
+      name,
+      createItem({ isFree: !name.startsWith('networkpolicy/') }, fields),
+    ]),
+  )
 
 /** S3 creates its own key at the first upload with `--sse aws:kms`. That key is left out. */
 export function kmsKeys(keys: readonly KeyMetadata[]): Items {

@@ -1,11 +1,13 @@
 import { expect, test } from 'vitest'
 import { judgeChecks } from '../../../verdict/judge/checks.ts'
-import { type Change, covers, Part } from '../../../verdict/record/changes.ts'
+import { covers, Part } from '../../../verdict/record/changes.ts'
 import type { Event, EventBody } from '../../../verdict/record/record.ts'
 import { ProcedureChecks } from '../procedure-checks.ts'
+import { findChanges } from '../store/differences.decide.ts'
+import { createItem } from '../store/item.ts'
 import { checkSideEffects, type InventoryDiff } from './changes.decide.ts'
 import type { Reading } from './inventory.ts'
-import { findChanges, SideEffects } from './side-effects.decide.ts'
+import { SideEffects } from './side-effects.decide.ts'
 
 const [v1, v2, v3] = [{ text: 1 }, { text: 2 }, { text: 3 }]
 
@@ -38,6 +40,29 @@ test.each([
   ['removes backups', false],
 ])('whether "%s" covers the removal of the policy app.read', (rule, wanted) => {
   expect(covers(rule, change)).toBe(wanted)
+})
+
+test.each([
+  ['changes settings auth/a/role/*', 'adds', true],
+  ['changes settings auth/a/role/shop/policies', 'changes', true],
+  ['changes settings auth/a/role/shop/policies', 'removes', false],
+  ['changes settings auth/a/role/shop', 'removes', false],
+  ['removes settings auth/a/role/shop', 'removes', true],
+  ['changes entries auth/a/role/shop', 'adds', false],
+] as const)('whether "%s" covers a procedure that %s a role', (rule, verb, wanted) => {
+  expect(covers(rule, { verb, part: 'entries', name: 'auth/a/role/shop' })).toBe(wanted)
+})
+
+test.each([
+  ['has expired', [-1], []],
+  ['has expired in the restored snapshot, before its renewal', [60_000, -1], []],
+  ['is still valid', [60_000], ['2 tokens are gone']],
+])('a token is gone that %s', (_, lifetimes, details) => {
+  const baselines = lifetimes.map((ms) => {
+    const token = createItem({ noun: 'token', owner: 'login', expiresAt: Date.now() + ms })
+    return { one: token, two: token }
+  })
+  expect(findChanges('leases', baselines as never, {}).map(({ detail }) => detail)).toEqual(details)
 })
 
 const recordWith = (found: Partial<InventoryDiff>) => [
@@ -92,13 +117,13 @@ const withBackup = inventoryOf({ backups: { a: v1 } })
 const denied = inventoryOf({}, { policies: '403' })
 
 /** @param readings in their order. The clock shows how many were taken, and all must be taken. */
-function start(readings: readonly Reading[], { plan = {}, writes = [] as readonly Change[] } = {}) {
+function start(readings: readonly Reading[], { plan = {} } = {}) {
   let taken = 0
   const all: Event[] = []
   const add = (body: EventBody, at = taken) => void all.push({ at, ...body })
   const events = { all, add, clock: { now: () => taken } }
   const read = async () => readings[taken++] ?? expect.unreachable('there is no further reading')
-  const effects = new SideEffects({ plan, events, read, readWrites: async () => writes })
+  const effects = new SideEffects({ plan, events, read, readWrites: async () => [] })
   const cluster = { isPlatformError: () => false }
   const checks = new ProcedureChecks({ cluster, events, signal }, effects)
   const run = (procedure: string, how = {}, steps = async () => {}) =>
@@ -128,17 +153,15 @@ test.each([
   expect(recorded()).toEqual([found([procedure], adds('backups', meant))])
 })
 
-test.each(['secrets', 'entries'] as const)(
-  'new %s do not count, but lost ones do',
-  async (part) => {
-    const { run, recorded } = start([
-      inventoryOf({ [part]: { a: {} } }),
-      inventoryOf({ [part]: { b: {} } }),
-    ])
-    await run('own')
-    expect(recorded()).toEqual([found(['own'], { ...adds(part), verb: 'removes' })])
-  },
-)
+test('a new secret does not count, but a lost one does', async () => {
+  const secret = createItem({ isFree: true })
+  const { run, recorded } = start([
+    inventoryOf({ secrets: { a: secret } }),
+    inventoryOf({ secrets: { b: secret } }),
+  ])
+  await run('own')
+  expect(recorded()).toEqual([found(['own'], { ...adds('secrets'), verb: 'removes' })])
+})
 
 test.each([
   [undefined, 'no'],
@@ -292,11 +315,8 @@ test.each([true, false])(
   },
 )
 
-const withSecret = (value?: typeof v1): Reading => ({
-  ...inventoryOf({ secrets: value ? { a: {} } : {} }),
-  values: value ? { a: value } : {},
-})
-const WRITES_SECRET = [{ verb: 'changes', part: 'secrets', name: 'a' }] as const
+const withSecret = (value?: typeof v1): Reading =>
+  inventoryOf({ secrets: value ? { a: createItem({ isFree: true }, value) } : {} })
 const worstOf = (checks: readonly EventBody[]) =>
   judgeChecks(checks.map((each) => ({ at: 0, ...each })))[0]?.result
 
@@ -306,41 +326,37 @@ test.each([
   ['creates the secret, and then updates it', [undefined, v1, v1, v2], 'met'],
   ['creates the secret, and then undoes its rotation', [undefined, v1, v2, v1], 'missed'],
 ])('a write that %s', async (_, values, result) => {
-  const { run, recorded } = start(values.map(withSecret), { writes: WRITES_SECRET })
+  const { run, recorded } = start(values.map(withSecret))
   for (let i = 0; i < values.length; i += 2) await run('own')
   expect(worstOf(recorded())).toBe(result)
 })
 
-const writesSetting = (name: string) => [{ verb: 'changes', part: 'settings', name }] as const
 const withMount = inventoryOf({ 'auth-methods': { 'app/': v1 } })
+const withEntry = (name: string, { items } = empty) => ({
+  ...empty,
+  items: { ...items, entries: { [name]: v1 } },
+})
 
 test.each([
-  ['leaves its damage', [withPolicy, empty, empty], [], 'met'],
-  ['removes what the function had left', [withPolicy, withPolicy, empty], [], 'missed'],
-  ['may have removed something', [withPolicy, denied, empty], [], 'inconclusive'],
-  ['rewrites the damaged secret', [v1, v2, v1].map(withSecret), WRITES_SECRET, 'met'],
-  ['rewrites another secret', [v1, v1, v2].map(withSecret), WRITES_SECRET, 'missed'],
-  ['writes the same setting', [empty, empty, empty], writesSetting('quota'), 'met'],
+  ['leaves its damage', [withPolicy, empty, empty], 'met'],
+  ['removes what the function had left', [withPolicy, withPolicy, empty], 'missed'],
+  ['may have removed something', [withPolicy, denied, empty], 'inconclusive'],
+  ['rewrites the damaged secret', [v1, v2, v1].map(withSecret), 'met'],
+  ['rewrites another secret', [v1, v1, v2].map(withSecret), 'missed'],
+  ['writes the same setting', [empty, empty, withEntry('quota')], 'met'],
   [
     'writes a setting that the function has only read',
-    [empty, empty, empty],
-    writesSetting('config'),
+    [empty, empty, withEntry('config')],
     'missed',
   ],
-  [
-    'configures the lost mount',
-    [withMount, empty, withMount],
-    writesSetting('auth/app/config'),
-    'met',
-  ],
+  ['configures the lost mount', [withMount, empty, withEntry('auth/app/config', withMount)], 'met'],
   [
     'configures another mount',
-    [withMount, empty, withMount],
-    writesSetting('auth/apps/config'),
+    [withMount, empty, withEntry('auth/apps/config', withMount)],
     'missed',
   ],
-])('after a function, a repair that %s', async (_, readings, writes, result) => {
-  const { effects, run, recorded } = start(readings, { writes })
+])('after a function, a repair that %s', async (_, readings, result) => {
+  const { effects, run, recorded } = start(readings)
   await effects.sample()
   await effects.attributeToFault(['write quota', 'read config'])
   await run('own', REPAIR)
@@ -349,10 +365,10 @@ test.each([
 })
 
 const withOtherPolicy = inventoryOf({ policies: { a: v2 } })
-const withRole = (hash: string): Reading => ({
-  ...inventoryOf({ entries: { 'auth/approle/role/a': {} } }),
-  settings: { 'auth/approle/role/a': hash },
-})
+const withRole = (policies: string, role_id = 'one'): Reading =>
+  inventoryOf({
+    entries: { 'auth/approle/role/a': createItem({ noun: 'role' }, { policies, role_id }) },
+  })
 const withMountOf = (accessor: string) => inventoryOf({ 'auth-methods': { 'a/': { accessor } } })
 const MISSING = 'missed: the policy a is missing'
 
@@ -365,11 +381,11 @@ test.each([
     'missed: the policy a is not as',
   ],
   ['is back with a new accessor', [withMountOf('one'), empty, withMountOf('two')], 'met: undone'],
-  ['is a role, and is back', [withRole('one'), empty, withRole('one')], 'met: undone'],
+  ['is a role, and is back', [withRole('one'), empty, withRole('one', 'new')], 'met: undone'],
   [
     'is a role, and is back with other policies',
-    [withRole('one'), { ...empty, settings: {} }, withRole('two')],
-    'missed: the setting auth/approle/role/a is not as',
+    [withRole('one'), empty, withRole('two')],
+    'missed: the role auth/approle/role/a is not as',
   ],
   ['can be read only at the end of the run', [withPolicy, empty, denied, empty], MISSING],
   ['cannot be read before the repair', [withPolicy, denied, empty], MISSING],

@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util'
 import { getErrorMessage, isBug } from '../../../lib/error-message.ts'
 import { seconds } from '../../../lib/time.ts'
 import { ignoreTimeout, NotYet, until } from '../../../lib/until.ts'
@@ -8,17 +7,10 @@ import { ofType } from '../../../verdict/record/find-events.ts'
 import type { Event, EventBody } from '../../../verdict/record/record.ts'
 import { checkRestored } from '../../judge/restored.ts'
 import type { Plan } from '../../record/plan.ts'
+import { findChanges } from '../store/differences.decide.ts'
+import { type Item, type Items, isSame } from '../store/item.ts'
 import { checkSideEffects } from './changes.decide.ts'
-import {
-  type Damage,
-  findChangedSettings,
-  hasPart,
-  isDamaged,
-  isWrittenBy,
-  selectPart,
-  selectSettings,
-} from './damage.decide.ts'
-import type { Items } from './inventory.decide.ts'
+import { type Damage, isDamaged, isWrittenBy, selectSettings } from './damage.decide.ts'
 import { IN_SNAPSHOT, READ_PARTS, type Reading } from './inventory.ts'
 
 /** Procedures that have run since a part was last compared, and when the first one began. */
@@ -44,17 +36,18 @@ type Parts = {
   readonly read: () => Promise<Reading>
   /** The names of the probes' requests. */
   readonly probeRequests?: Iterable<string>
-  /** Whether applications or the user's k6 script may write secrets. */
-  readonly hasOtherClients?: boolean
-  /** Finds the lasting changes that the user's procedures have written since a time of the run. */
-  readonly readWrites: (sinceMs: number, earlier: readonly Reading[]) => Promise<readonly Change[]>
+  /** Whether applications or the user's k6 script may have made a change. */
+  readonly mayBeOfClients?: (change: Change) => boolean
+  /** Finds the lasting changes that the user's procedures have made in AWS since a time of the run. */
+  readonly readWrites: (sinceMs: number) => Promise<readonly Change[]>
+  /** The secrets that procedures have created in this cluster, such as a heartbeat, as they left them. */
+  readonly created?: Map<string, Item | undefined>
+  /** What `read` leaves out for its size. */
+  readonly omitted?: readonly string[]
 }
 
 /** How long to retry reading the inventory, because a procedure may end during an election. */
 export const READABLE_WITHIN_MS = seconds(20)
-
-/** Smoke tests, deployments and applications add data to the mounts, and nothing is lost by that. */
-const NEW_DATA: readonly ChangeRule[] = ['adds secrets', 'adds entries']
 
 /**
  * Compares inventories to find what procedures change besides their job. The baseline of a repair is
@@ -69,16 +62,16 @@ export class SideEffects {
   readonly #baseline: Partial<Record<Part, Items>> = {}
   readonly #windows = new Map<Part, Window>()
   #writes: Window | undefined
-  readonly #excluded = [...NEW_DATA]
+  readonly #excluded: ChangeRule[] = []
   /** What the functions of the incidents since the last complete comparison have changed. */
   #damages: readonly Damage[] = []
   #touched: readonly Touched[] = []
-  /** The secrets that a procedure has created, such as a heartbeat, with the value that it left. */
-  readonly #created = new Map<string, unknown>()
+  readonly #created: Map<string, Item | undefined>
 
   constructor(parts: Parts) {
     this.#parts = parts
     this.#events = parts.events
+    this.#created = parts.created ?? new Map()
   }
 
   /** Reads a new baseline, except for parts that are unreadable or still await their comparison. */
@@ -103,16 +96,16 @@ export class SideEffects {
   async attributeToFault(requests: Iterable<string>, incident = ''): Promise<void> {
     const before = this.#readings.at(-1)
     const after = await this.#read()
-    const changes = [...findChangedSettings(before?.settings, after.settings)]
+    const changes: Change[] = []
     const unread: Part[] = []
     for (const part of READ_PARTS) {
-      const [was, is] = [before, after].map((each) => selectPart(each, part))
+      const [was, is] = [before?.items[part], after.items[part]]
       if (was && is) changes.push(...findChanges(part, [was], is))
       else unread.push(part)
     }
     this.#damages = [...this.#damages, { changes, requests: [...requests], unread }]
     const own = changes.filter((change) => this.#isByFunction(change, requests))
-    const hidden = unread.filter((part) => before && hasPart(before, part))
+    const hidden = unread.filter((part) => before?.items[part])
     if (before === undefined || own.length + hidden.length === 0) return
     const touched = { incident, changes: own, unread: hidden, before, afterFault: after }
     this.#touched = [...this.#touched, { ...touched, procedures: new Set() }]
@@ -120,10 +113,10 @@ export class SideEffects {
 
   /** A built-in fault has its own witness, and other clients write while a function runs. */
   #isByFunction(change: Change, requests: Iterable<string>): boolean {
-    const { probeRequests = [], hasOtherClients } = this.#parts
+    const { probeRequests = [], mayBeOfClients } = this.#parts
     if (this.#excluded.some((rule) => covers(rule, change))) return false
     if (isWrittenBy(probeRequests, change)) return false
-    return !(hasOtherClients && covers('changes secrets', change)) || isWrittenBy(requests, change)
+    return !mayBeOfClients?.(change) || isWrittenBy(requests, change)
   }
 
   /**
@@ -138,7 +131,7 @@ export class SideEffects {
     const { readable = [], unreadable = [] } = Object.groupBy(
       this.#touched,
       ({ changes, unread }) =>
-        [...changes.map(({ part }) => part), ...unread].every((part) => hasPart(inventory, part))
+        [...changes.map(({ part }) => part), ...unread].every((part) => inventory.items[part])
           ? 'readable'
           : 'unreadable',
     )
@@ -146,7 +139,7 @@ export class SideEffects {
     for (const { incident, changes, unread, before, afterFault, procedures } of readable) {
       const removed = unread
         .flatMap((part) =>
-          findChanges(part, [selectPart(before, part) ?? {}], selectPart(inventory, part) ?? {}),
+          findChanges(part, [before.items[part] ?? {}], inventory.items[part] ?? {}),
         )
         .filter((change) => change.verb === 'removes' && this.#isByFunction(change, []))
       if (changes.length + removed.length === 0) continue
@@ -157,7 +150,7 @@ export class SideEffects {
         afterFault: selectSettings(afterFault, change),
         now: selectSettings(inventory, change),
         inSnapshots: snapshots
-          .filter((reading) => hasPart(reading, change.part) && isInSnapshot(change.part))
+          .filter((reading) => reading.items[change.part] && IN_SNAPSHOT.includes(change.part))
           .map((reading) => selectSettings(reading, change)),
       }))
       const aftermath = { incident, procedures: [...procedures], items }
@@ -221,10 +214,8 @@ export class SideEffects {
     const { from } = this.#writes
     const procedures = [...this.#writes.procedures]
     try {
-      const earlier = this.#readings.filter(({ at }) => at <= from)
-      const changes = (await this.#parts.readWrites(from, earlier))
-        .filter((change) => !this.#isOfFault(change))
-        .filter(({ part, name }) => part !== 'secrets' || this.#isOverwritten(name, from))
+      const changes = (await this.#parts.readWrites(from))
+        .filter((change) => !this.#isOfOthers(change))
         .map((change) => ({ ...change, meant: this.#classifyIntent(change, procedures) }))
       if (changes.length > 0)
         this.#events.add(checkSideEffects({ procedures, changes, unread: [] }))
@@ -237,29 +228,28 @@ export class SideEffects {
     this.#writes = undefined
   }
 
-  /** Whether procedures that have written a secret since `from` have replaced another writer's value. */
-  #isOverwritten(name: string, from: number): boolean {
-    const { values, unread } = this.#readings.at(-1) as Reading
-    if (values === undefined) throw new Error(unread.secrets)
-    const earlier = this.#readings.filter((each) => each.at <= from && each.values)
-    const [was, is] = [earlier.at(-1)?.values?.[name], values[name]]
-    if (was === undefined || isDeepStrictEqual(was, this.#created.get(name))) {
-      this.#created.set(name, is)
-      return false
-    }
-    // The inventory itself reports a removal, and a new value of `server.secrets`.
-    if (is === undefined || isDeepStrictEqual(earlier.at(-1)?.items.secrets?.[name], was))
-      return false
-    const hasRestored = ofType(this.#events.all, 'restore').some(({ at }) => at >= from)
-    const accepted = hasRestored ? earlier.map((each) => each.values?.[name]) : [was]
-    return !accepted.some((value) => isDeepStrictEqual(value, is))
-  }
-
-  #isOfFault(change: Change): boolean {
+  /** Whether a fault, a probe or a client explains a change. */
+  #isOfOthers(change: Change): boolean {
+    const { probeRequests = [], mayBeOfClients } = this.#parts
     return (
       this.#excluded.some((rule) => covers(rule, change)) ||
-      this.#damages.some((damage) => isDamaged(damage, change))
+      this.#damages.some((damage) => isDamaged(damage, change)) ||
+      isWrittenBy(probeRequests, change) ||
+      mayBeOfClients?.(change) === true
     )
+  }
+
+  /** Whether a change replaces a value that a procedure has written to a secret of its own. */
+  #isOfOwnSecret({ part, name }: Change): boolean {
+    const left = this.#created.get(name)
+    return part === 'secrets' && left !== undefined && isSame(left, this.#baseline.secrets?.[name])
+  }
+
+  #rememberOwnSecrets(secrets: Items): void {
+    const before = this.#baseline.secrets
+    for (const [name, item] of Object.entries(secrets)) {
+      if (before && isSame(before[name], this.#created.get(name))) this.#created.set(name, item)
+    }
   }
 
   async #read(): Promise<Reading> {
@@ -307,8 +297,10 @@ export class SideEffects {
           why: `${name} has changed, but it could not be read between the fault and the repair`,
         })
       }
-      this.#events.add(checkSideEffects({ procedures, changes, unread }))
+      const { omitted } = this.#parts
+      this.#events.add(checkSideEffects({ procedures, changes, unread, omitted }))
     }
+    if (parts.includes('secrets')) this.#rememberOwnSecrets(inventory.items.secrets ?? {})
     for (const part of parts) {
       this.#windows.delete(part)
       if (inventory.items[part]) this.#baseline[part] = inventory.items[part]
@@ -320,15 +312,14 @@ export class SideEffects {
     if (before === undefined || after === undefined) return []
     const isScheduled = ofType(this.#events.all, 'cron-jobs').length > 0
     return findChanges(part, [before, ...this.#findSnapshotStates(part)], after)
-      .filter(
-        (change) => !this.#isOfFault(change) && !(isScheduled && covers('adds backups', change)),
-      )
+      .filter((change) => !this.#isOfOthers(change) && !this.#isOfOwnSecret(change))
+      .filter((change) => !(isScheduled && covers('adds backups', change)))
       .map((change) => (part === 'kms-keys' ? this.#withAlias(change) : change))
   }
 
   /** Returns the states of a part in each snapshot that the procedures have restored. */
   #findSnapshotStates(part: Part): readonly Items[] {
-    if (!isInSnapshot(part)) return []
+    if (!IN_SNAPSHOT.includes(part)) return []
     const { from = 0 } = this.#windows.get(part) ?? {}
     const readings = this.#findSnapshotReadings(from, ({ items }) => items[part] !== undefined)
     return readings.map(({ items }) => items[part] as Items)
@@ -360,29 +351,4 @@ export class SideEffects {
     if (isCovered((procedure) => PROCEDURES.get(procedure)?.changes)) return 'job'
     return isCovered((procedure) => this.#parts.plan.sideEffects?.[procedure]) ? 'declared' : 'no'
   }
-}
-
-const isInSnapshot = (part: Part): boolean => part in IN_SNAPSHOT || part === 'settings'
-
-/**
- * Returns a change for each item that differs from all baselines.
- * @param baselines the accepted states; changes are described relative to the first
- */
-export function findChanges(
-  part: Part,
-  baselines: readonly [Items, ...Items[]],
-  after: Items,
-): readonly Change[] {
-  const names = new Set([...baselines, after].flatMap((items) => Object.keys(items)))
-  return [...names].sort().flatMap((name): Change | [] => {
-    const [was, is] = [baselines[0][name], after[name]]
-    if (baselines.some((items) => isDeepStrictEqual(items[name], is))) return []
-    if (is === undefined) return { verb: 'removes', part, name }
-    if (was === undefined) return { verb: 'adds', part, name }
-    const detail = Object.keys({ ...was, ...is })
-      .filter((key) => !isDeepStrictEqual(was[key], is[key]))
-      .map((key) => `${key} is ${is[key] ?? 'not set'}, was ${was[key] ?? 'not set'}`)
-      .join('; ')
-    return { verb: 'changes', part, name, detail }
-  })
 }

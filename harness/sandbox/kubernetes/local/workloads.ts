@@ -34,6 +34,29 @@ export function buildNamespaceCapability(cluster: KubernetesStack): Capabilities
   }
 }
 
+/** The collection of each kind, and the compared fields of its `spec`. */
+const COMPARED = {
+  cronjob: ['/apis/batch/v1/cronjobs', 'suspend', 'schedule'],
+  deployment: ['/apis/apps/v1/deployments', 'replicas', 'paused'],
+  statefulset: ['/apis/apps/v1/statefulsets', 'replicas', 'updateStrategy'],
+  service: ['/api/v1/services', 'selector', 'type'],
+  poddisruptionbudget: ['/apis/policy/v1/poddisruptionbudgets', 'minAvailable', 'maxUnavailable'],
+  networkpolicy: ['/apis/networking.k8s.io/v1/networkpolicies', 'podSelector', 'ingress', 'egress'],
+} as const
+
+async function readObjects({ kubernetes }: KubernetesStack) {
+  type Listed = { readonly metadata: NamespacedName; readonly spec: Record<string, unknown> }
+  const all = Object.entries(COMPARED).map(async ([kind, [collection, ...fields]]) =>
+    (await kubernetes.list<Listed>(collection))
+      .filter(({ metadata }) => metadata.namespace !== 'kube-system')
+      .map(({ metadata: { namespace, name }, spec }) => {
+        const settings = fields.map((field) => [field, JSON.stringify(spec[field])])
+        return [`${kind}/${namespace}/${name}`, Object.fromEntries(settings)] as const
+      }),
+  )
+  return Object.fromEntries((await Promise.all(all)).flat())
+}
+
 export const buildWorkloadsCapability = (cluster: KubernetesStack): Capabilities['workloads'] => ({
   namespace: cluster.namespace,
   async cronJobs() {
@@ -46,6 +69,7 @@ export const buildWorkloadsCapability = (cluster: KubernetesStack): Capabilities
       return { namespace, name, schedule }
     })
   },
+  readObjects: () => readObjects(cluster),
   runCronJob: (job, signal) => runCronJob(cluster, job, signal),
   async setZoneFile(content) {
     // Pods see this folder as /usr/share/zoneinfo. `date -u` looks for the zone UTC0.
