@@ -7,3 +7,5 @@ runbook:
   side-effects:
     # The fault does not touch this policy, so the change has to be declared.
     update-policy: [changes policies shop]
+    # A migration stores the keys and the configuration of another seal.
+    migrate-seal: [changes settings core/*, removes entries core/*]

@@ -62,6 +62,8 @@ const NEW_KEY_SHARES = [
   'removes key-shares AWSPENDING',
   'changes entries core/seal-config',
   'changes entries core/recovery-config',
+  'changes settings core/shamir-kek',
+  'changes settings core/*-keys-backup',
   // New unseal keys come with a new root key.
   'changes entries sys/rotate/root',
 ] as const
@@ -124,7 +126,7 @@ const TABLE = {
     needs: ['bucket'],
     postcondition: ['revocations-repeated', 'roles-unlocked'],
     // The revocations of tokens, certificates and secret IDs.
-    changes: ['removes leases', 'changes entries */cert/*', 'changes entries *auth/*/role/*'],
+    changes: ['removes leases', 'changes entries */cert/*', 'removes entries */secret-id'],
   },
   'audit-blocked': { postcondition: ['writes-succeed'] },
   'check-readiness': { needs: ['bucket', 'replicas'], postcondition: ['newest-backup-tested'] },
@@ -189,6 +191,7 @@ const TABLE = {
     changes: [
       'adds kms-keys',
       'changes kms-aliases',
+      'changes entries sys/rotate',
       'adds backups',
       ...NEW_KEY_SETTINGS,
       ...NEW_KEY_SHARES,

@@ -50,6 +50,7 @@ const OF_MOUNTS = {
     [/^revoked\/(.+)/, 'revocation of the certificate', 'cert/$1'],
     [/^config\/issuer\/(.+)/, 'issuer', 'issuers/$1'],
     [/^config\/key\/(.+)/, 'key', 'keys/$1'],
+    [/^acme\//, 'internal state'],
     [/^urls$/, 'configuration', 'config/urls'],
     [/^(?:unified-)?(?:crls?(?:\/|$)|delta-(?:crl|wal))/, 'revocation list'],
     [/^config\/(?:legacyMigrationBundleLog|migrationLog|auto-tidy-last-run)$/, 'internal state'],
@@ -64,7 +65,7 @@ const OF_MOUNTS = {
     [/^used\//, 'internal state'],
   ],
   ssh: [ROLES, [/^otp\//, 'one-time password']],
-  aws: [ROLES],
+  aws: [ROLES, [/^static-creds\//, 'internal state']],
   azure: [ROLES],
   consul: [[/^policy\/(.+)/, 'role', 'roles/$1']],
   kubernetes: [ROLES],
@@ -84,6 +85,7 @@ const OF_MOUNTS = {
     [/^secret_id(?:_local)?\//, 'secret ID'],
     [/^accessor(?:_local)?\//, 'accessor of a secret ID'],
   ],
+  'auth/aws': [[/^whitelist\/identity\//, 'internal state']],
   'auth/cert': [[/^cert\/(.+)/, 'role', 'certs/$1']],
 } as const satisfies Readonly<Record<string, readonly Row[]>>
 

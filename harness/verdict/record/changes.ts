@@ -1,3 +1,4 @@
+import { dirname } from 'node:path/posix'
 import { stringify } from 'yaml'
 import { z } from 'zod'
 
@@ -47,12 +48,22 @@ export const CHANGE_RULE = new RegExp(
 export function covers(rule: string, { verb, part, name }: Change): boolean {
   const [, ruleVerb, rulePart, pattern = '*'] = CHANGE_RULE.exec(rule) ?? []
   if (rulePart === 'settings' && part === 'entries') {
-    // Such a rule names a request. A write may add the entry, or set one field by a longer path.
+    // Such a rule names a request, and a write may also add the entry.
     const isVerb = ruleVerb === verb || (ruleVerb === 'changes' && verb === 'adds')
-    const isField = verb === 'changes' && pattern.startsWith(`${name}/`)
-    return isField || (isVerb && matchesPattern(pattern, name))
+    return isVerb && isWrittenAt(pattern, name)
   }
   return ruleVerb === verb && rulePart === part && matchesPattern(pattern, name)
+}
+
+/** Whether a request to a path may write an entry: also one field of it, or an identity by its ID. */
+function isWrittenAt(pattern: string, name: string): boolean {
+  const [, identities] = /^(.*identity\/(?:entity|group))\/name\//.exec(name) ?? []
+  if (identities && ['/id/', '-alias/'].some((by) => pattern.startsWith(identities + by)))
+    return true
+  return (
+    pattern.startsWith(`${name}/`) ||
+    [name, dirname(name)].some((it) => matchesPattern(pattern, it))
+  )
 }
 
 /** Returns the advice to declare some changes. @param owner a procedure or an incident */

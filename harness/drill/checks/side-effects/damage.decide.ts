@@ -19,7 +19,9 @@ export function isDamaged({ changes, requests }: Damage, { part, name }: Change)
   if (changes.some((each) => each.part === part && each.name === name)) return true
   if (part !== 'entries') return false
   const removed = changes.filter(({ verb }) => verb === 'removes').flatMap(listFolders)
-  return isWrittenBy(requests, { name }) || removed.some((folder) => `${name}/`.startsWith(folder))
+  return (
+    listWritten(requests).includes(name) || removed.some((folder) => `${name}/`.startsWith(folder))
+  )
 }
 
 /** Vault or AWS sets these fields. A new peer becomes a voter by itself, and a hash has a new salt. */
@@ -43,10 +45,13 @@ export function selectSettings({ items }: Reading, { part, name }: Pick<Change, 
   return Object.fromEntries(Object.entries(item).filter(isSet))
 }
 
-/** Whether one of these requests writes or deletes an item, or one of its fields. */
-export const isWrittenBy = (requests: Iterable<string>, { name }: Pick<Change, 'name'>): boolean =>
-  [...requests].some((request) => {
-    const [, path = ''] = /^(?:write|delete) (.*)/.exec(request) ?? []
-    const secret = path.replace(/\/(data|metadata|delete|destroy)\//, '/')
-    return `${path}/`.startsWith(`${name}/`) || secret === name
-  })
+/** Whether one of these requests writes or deletes exactly this secret or entry. */
+export const isWrittenBy = (requests: Iterable<string>, { part, name }: Change): boolean =>
+  listWritten(requests).some((path) =>
+    part === 'secrets'
+      ? [path, path.replace(/\/(data|metadata|delete|destroy)\//, '/')].includes(name)
+      : part === 'entries' && path === name,
+  )
+
+const listWritten = (requests: Iterable<string>): readonly string[] =>
+  [...requests].flatMap((request) => /^(?:write|delete) (.*)/.exec(request)?.[1] ?? [])

@@ -48,6 +48,7 @@ test.each([
   ['changes settings auth/a/role/shop/policies', 'removes', false],
   ['changes settings auth/a/role/shop', 'removes', false],
   ['removes settings auth/a/role/shop', 'removes', true],
+  ['removes settings auth/a/role/shop/policies', 'changes', false],
   ['changes entries auth/a/role/shop', 'adds', false],
 ] as const)('whether "%s" covers a procedure that %s a role', (rule, verb, wanted) => {
   expect(covers(rule, { verb, part: 'entries', name: 'auth/a/role/shop' })).toBe(wanted)
@@ -117,13 +118,13 @@ const withBackup = inventoryOf({ backups: { a: v1 } })
 const denied = inventoryOf({}, { policies: '403' })
 
 /** @param readings in their order. The clock shows how many were taken, and all must be taken. */
-function start(readings: readonly Reading[], { plan = {} } = {}) {
+function start(readings: readonly Reading[], { plan = {}, probeRequests = [] as string[] } = {}) {
   let taken = 0
   const all: Event[] = []
   const add = (body: EventBody, at = taken) => void all.push({ at, ...body })
   const events = { all, add, clock: { now: () => taken } }
   const read = async () => readings[taken++] ?? expect.unreachable('there is no further reading')
-  const effects = new SideEffects({ plan, events, read, readWrites: async () => [] })
+  const effects = new SideEffects({ plan, probeRequests, events, read, readWrites: async () => [] })
   const cluster = { isPlatformError: () => false }
   const checks = new ProcedureChecks({ cluster, events, signal }, effects)
   const run = (procedure: string, how = {}, steps = async () => {}) =>
@@ -328,6 +329,18 @@ test.each([
 ])('a write that %s', async (_, values, result) => {
   const { run, recorded } = start(values.map(withSecret))
   for (let i = 0; i < values.length; i += 2) await run('own')
+  expect(worstOf(recorded())).toBe(result)
+})
+
+test.each([
+  ['secrets', 'kv/db', 'write kv/data/db', 'met'],
+  ['policies', 'kv', 'write kv/data/db', 'missed'],
+  ['leases', 'auth/a/login', 'write auth/a/login', 'missed'],
+  ['entries', 'auth/a/role/shop', 'write auth/a/role/shop/secret-id', 'missed'],
+])('one of the %s, %s, is gone while a probe sends "%s"', async (part, name, request, result) => {
+  const readings = [inventoryOf({ [part]: { [name]: v1 } }), empty]
+  const { run, recorded } = start(readings, { probeRequests: [request] })
+  await run('own')
   expect(worstOf(recorded())).toBe(result)
 })
 

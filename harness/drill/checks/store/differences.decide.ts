@@ -39,12 +39,15 @@ export function findChanges(
   after: Items,
 ): readonly Change[] {
   const expiredUntil = Date.now() + EXPIRY_SLACK_MS
-  const differences = listDifferences(baselines, after).filter(
-    ({ verb, isFree, expiresAt = Infinity }) =>
-      verb === 'adds' ? !isFree : verb === 'changes' || expiresAt > expiredUntil,
-  )
-  return [...Map.groupBy(differences, ({ owner, name }) => owner ?? name)].map(([name, all]) => {
+  const isExplained = ({ verb, isFree, expiresAt = Infinity, owner = '', version }: Difference) => {
+    if (verb !== 'removes') return verb === 'adds' && isFree
+    const isPruned = version !== undefined && version < (after[owner]?.[ABOUT]?.oldestVersion ?? 0)
+    return isPruned || expiresAt <= expiredUntil
+  }
+  const differences = listDifferences(baselines, after).filter((each) => !isExplained(each))
+  return [...Map.groupBy(differences, ({ owner, name }) => owner ?? name)].map(([key, all]) => {
     const own = all.find(({ owner }) => owner === undefined)
+    const name = (own ?? all[0])?.alone ?? key
     const { noun } = own ?? after[name]?.[ABOUT] ?? {}
     const verb = own?.verb ?? (name in after ? 'changes' : (all[0] as Difference).verb)
     // What a new or a removed item holds needs no words.

@@ -9,6 +9,18 @@ import { type Entry, getPrefix, locateMount, type Store } from './store.ts'
 const OWN_FIELDS =
   /^(last_?(modified|updated?)\w*|modified|(backup|restore)_info|hmac_key|secret_id_prefix|(next_)?signing_key|key_ring|next_rotation|\w+_vault_rotation)$/i
 
+/** userpass and cert repeat a `token_…` field under one of these, if its older name was used. */
+const COPIES = /^(Policies|TTL|MaxTTL|Period|BoundCIDRs)$/
+
+/** Go accepts keys and certificates that Node cannot parse. */
+function tryToParse<Parsed>(parse: () => Parsed): Parsed | undefined {
+  try {
+    return parse()
+  } catch {
+    return undefined
+  }
+}
+
 /** @param stored the entry's fields, if the caller has changed any */
 export function readEntry(
   store: Store,
@@ -16,7 +28,9 @@ export function readEntry(
   stored = store.readJson(storageKey),
 ) {
   const fields = stored ?? { value: store.read(storageKey)?.toString('base64') }
-  const set = Object.entries(canonicalSetting(fields)).filter(([name]) => !OWN_FIELDS.test(name))
+  const set = Object.entries(canonicalSetting(fields)).filter(
+    ([name]) => !OWN_FIELDS.test(name) && !(COPIES.test(name) && 'token_policies' in fields),
+  )
   return createItem({ noun }, concealFields(Object.fromEntries(set)))
 }
 
@@ -67,7 +81,8 @@ export function readSecretIds(store: Store, role: Entry, secretIds: readonly Ent
         store.readJson<SecretId>(storageKey) ?? {}
       const end = Math.max(0, Date.parse(expiration_time)) || undefined
       const expiresAt = secret_id_num_uses ? 0 : end
-      const about = { noun: 'secret ID', owner: role.path, isFree: true, expiresAt }
+      const names = { noun: 'secret ID', owner: role.path, alone: `${role.path}/secret-id` }
+      const about = { ...names, isFree: true, expiresAt }
       return [`${role.path}${conceal(storageKey)}`, createItem(about)]
     })
   return Object.fromEntries(items)
@@ -77,7 +92,7 @@ export function readSecretIds(store: Store, role: Entry, secretIds: readonly Ent
 export function readCertificate(store: Store, entry: Entry): Items {
   const [prefix, serial] = [getPrefix(entry), entry.name]
   const der = store.read(`${prefix}certs/${serial}`)
-  const expiresAt = der && new X509Certificate(der).validToDate.getTime()
+  const expiresAt = der && tryToParse(() => new X509Certificate(der).validToDate.getTime())
   const state = store.read(`${prefix}revoked/${serial}`) ? 'revoked' : 'valid'
   return { [entry.path]: createItem({ noun: 'certificate', isFree: true, expiresAt }, { state }) }
 }
@@ -87,15 +102,20 @@ export function readCertificate(store: Store, entry: Entry): Items {
  * serial number and the hash of the public key stand for those IDs.
  */
 export function readPkiSettings(store: Store, entries: readonly Entry[]): Items {
-  const names = new Map<unknown, string>()
+  const names = new Map<unknown, string | undefined>()
   for (const { noun, name, storageKey } of entries) {
     const { certificate, private_key } = store.readJson<Record<string, string>>(storageKey) ?? {}
     if (noun === 'issuer' && certificate) {
-      names.set(name, new X509Certificate(certificate).serialNumber)
+      names.set(
+        name,
+        tryToParse(() => new X509Certificate(certificate).serialNumber),
+      )
     }
     if (noun === 'key' && private_key) {
-      const key = createPublicKey(private_key).export({ type: 'spki', format: 'der' })
-      names.set(name, hash('sha256', key).slice(0, 16))
+      const key = tryToParse(() =>
+        createPublicKey(private_key).export({ type: 'spki', format: 'der' }),
+      )
+      names.set(name, key && hash('sha256', key).slice(0, 16))
     }
   }
   const items = entries.map((entry) => {

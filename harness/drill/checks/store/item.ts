@@ -11,6 +11,12 @@ export type About = {
   readonly owner?: string
   /** How a sentence about the owner names this item, such as `version 2`. */
   readonly label?: string
+  /** The name of the difference if the owner itself is unchanged, so that a rule can tell them apart. */
+  readonly alone?: string
+  /** For a version of a secret, its number. */
+  readonly version?: number
+  /** For a secret, the oldest version that its `max_versions` has left. */
+  readonly oldestVersion?: number
   /** A login or a test adds such items, so a new one is no difference. */
   readonly isFree?: boolean
   /** From this Unix time on, in milliseconds, the server may remove the item by itself. */
@@ -44,8 +50,11 @@ export const conceal = (value: unknown): string =>
 
 export const isConcealed = (value: unknown): boolean => /^#[\w+/]{16}$/.test(String(value))
 
+export const isRecord = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
+
 const sortKeys = (_: string, value: unknown): unknown =>
-  value?.constructor === Object
+  isRecord(value)
     ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
     : value
 
@@ -53,7 +62,7 @@ const sortKeys = (_: string, value: unknown): unknown =>
 export function omitEmpty(fields: object): Record<string, unknown> {
   const entries = Object.entries(fields).map(([name, value]): [string, unknown] => [
     name,
-    value?.constructor === Object ? omitEmpty(value) : value,
+    isRecord(value) ? omitEmpty(value) : value,
   ])
   return Object.fromEntries(entries.filter(([, value]) => !isEmpty(value)))
 }

@@ -8,11 +8,20 @@ import { DRILL_FOLDERS } from '../../secrets/stored-secrets.ts'
 import { conceal, concealFields, createItem, type Items } from './item.ts'
 import { type Entry, locateMount, type Store } from './store.ts'
 
-const METADATA = { path: 1, versions: 2, current: 3, most: 7, cas: 8, lifetime: 9, custom: 10 }
+const METADATA = {
+  path: 1,
+  versions: 2,
+  current: 3,
+  oldest: 4,
+  most: 7,
+  cas: 8,
+  lifetime: 9,
+  custom: 10,
+}
 const VERSION = { deletedAt: 2, isDestroyed: 3 }
 
-/** The secret to which the built-in runbook and its canary job write. */
-const CANARY = 'secret/runbook-canary'
+/** The secrets to which the built-in runbook, its canary job and some witnesses write. */
+const CANARIES = /^secret\/(runbook-canary$|drill\/)/
 
 /** Returns the folder of the drill that has this secret, such as `secret/journal/`. */
 export function findDrillFolder(name: string): string | undefined {
@@ -21,7 +30,7 @@ export function findDrillFolder(name: string): string | undefined {
 }
 
 const isOfDrill = (name: string): boolean =>
-  name === CANARY || isMarker(name) || findDrillFolder(name) !== undefined
+  CANARIES.test(name) || isMarker(name) || findDrillFolder(name) !== undefined
 
 /** Returns the full path of the secret that an entry with metadata describes. */
 export const nameSecret = (store: Store, entry: Entry): string =>
@@ -51,7 +60,13 @@ export function readVersionedSecret(store: Store, entry: Entry): Items {
   const items: Items = {}
   for (const { number, expiresAt, storageKey } of listVersions(store, entry)) {
     const value = conceal(parseJson(String(decodeFields(store.read(storageKey), 1)[0])) ?? null)
-    const about = { noun: 'version', label: `version ${number}`, isFree: true, expiresAt }
+    const about = {
+      noun: 'version',
+      label: `version ${number}`,
+      version: number,
+      isFree: true,
+      expiresAt,
+    }
     items[`${name}?version=${number}`] = createItem({ ...about, owner: name }, { value })
     if (number !== decodeInteger(metadata, METADATA.current)) continue
     const settings = concealFields({
@@ -60,7 +75,8 @@ export function readVersionedSecret(store: Store, entry: Entry): Items {
       delete_version_after: decodeInteger(decodeFields(metadata, METADATA.lifetime)[0], 1),
       custom_metadata: decodeFields(metadata, METADATA.custom).map(String).sort(),
     })
-    items[name] = createItem({ isFree: true, expiresAt }, { value, ...settings })
+    const oldestVersion = decodeInteger(metadata, METADATA.oldest)
+    items[name] = createItem({ isFree: true, expiresAt, oldestVersion }, { value, ...settings })
   }
   return items
 }

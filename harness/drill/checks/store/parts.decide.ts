@@ -36,11 +36,11 @@ const BY_SERVER = new RegExp(
   `^(${[
     // Its cluster, leader and releases. The API shows the peers and autopilot's settings.
     'core/(cluster|leader|raft|versions|upgrade)/',
-    'core/(lock|initialize-lock|index-header-hmac-key|wrapping/jwtkey)$',
+    'core/(lock|initialize-lock|seal-initialization-flag|migration|index-header-hmac-key|wrapping/jwtkey)$',
     // The keyring counts its uses, and the seal encrypts these keys again at a start.
     'core/((canary-)?keyring|hsm/barrier-unseal-keys|recovery-key|seal-gen-info)$',
     'core/login/', // lockouts
-    'sys/counters/',
+    'sys/(counters|billing)/',
     'sys/policy/(response-wrapping|control-group)$',
     'raftchunking/',
   ].join('|')})`,
@@ -75,7 +75,9 @@ const TABLE_PARTS = {
 
 /** @param term the number of the newest key of the keyring */
 export function sortIntoParts(store: Store, term: number): StoreItems {
-  const parts = Object.fromEntries(STORE_PARTS.map((part) => [part, {}])) as StoreItems
+  // A user chooses the names, so `constructor` must be a name like any other.
+  const empty = STORE_PARTS.map((part) => [part, Object.create(null)])
+  const parts = Object.fromEntries(empty) as StoreItems
   const add = (part: keyof StoreItems, items: Items) => Object.assign(parts[part], items)
   for (const mount of store.tables.filter(({ type }) => !BUILT_IN_ENGINE.test(type))) {
     parts[TABLE_PARTS[mount.table]][`${mount.namespace}${mount.path}`] = describeMount(mount)

@@ -16,14 +16,18 @@ import { type Entry, locateMount, Store } from './store.ts'
 const MOST_SYNTHETIC = 20_000
 
 const LARGE_KINDS = [
-  { amount: 'leases', words: 'tokens and leases', keys: /^sys\/(expire|token\/(id|accessor))\// },
+  {
+    amount: 'leases',
+    words: 'leases, tokens and root tokens',
+    keys: /^sys\/(expire|token\/(id|accessor))\//,
+  },
   { amount: 'entities', words: 'entities', keys: /^logical\/[^/]+\/packer\/buckets\// },
 ] as const
 
 const listLargeKinds = ({ data }: Cluster) =>
   LARGE_KINDS.filter(({ amount }) => (data.options.synthetic?.[amount] ?? 0) > MOST_SYNTHETIC)
 
-/** Names what {@link readStore} leaves out for its size, such as `tokens and leases`. */
+/** Names what {@link readStore} leaves out for its size, such as `entities`. */
 export const listOmitted = (cluster: Cluster): readonly string[] =>
   listLargeKinds(cluster).map(({ words }) => words)
 

@@ -177,7 +177,11 @@ describe.for(['vault', 'openbao'] as const)('on %s', (product) => {
     for (const value of [1, 2]) await putSecret(value)
     await pause(4000)
     expect(await compare()).toEqual([])
-    await putSecret(2)
+    await write('auth/o-userpass/users/ada', { policies: 'a' })
+    await write('o-kv-v2/metadata/db', { max_versions: 3 })
+    await compare()
+    await write('auth/o-userpass/users/ada', { token_policies: 'a' })
+    for (const value of [2, 2]) await putSecret(value)
     expect(await compare()).toEqual([])
   })
 
@@ -199,14 +203,23 @@ describe.for(['vault', 'openbao'] as const)('on %s', (product) => {
     ],
     [
       'an old version',
-      () => write('o-kv-v2/destroy/db', { versions: [1] }),
-      'changes secrets o-kv-v2/db (version 1 is gone)',
+      () => write('o-kv-v2/destroy/db', { versions: [2] }),
+      'changes secrets o-kv-v2/db (version 2 is gone)',
     ],
     ['a value', () => putSecret(3), 'changes secrets o-kv-v2/db (new value)'],
     [
       'the tokens of a method',
       () => write('sys/leases/revoke-prefix/auth/o-approle', { sync: true }),
       'removes leases auth/o-approle/login (2 tokens are gone)',
+    ],
+    [
+      'a secret ID',
+      async () => {
+        const secret_id = await issueSecretId()
+        await compare()
+        await write(`${ROLE}/secret-id/destroy`, { secret_id })
+      },
+      `removes entries ${ROLE}/secret-id (1 secret ID is gone)`,
     ],
     [
       'a role that is created again',

@@ -3,6 +3,7 @@
 import { gunzipSync } from 'node:zlib'
 import { createEntryNamer, type NamedEntry } from '../../../cluster/vault/storage-keys.ts'
 import { parseJson } from '../../../verdict/record/files.ts'
+import { isRecord } from './item.ts'
 
 /** An entry of the table of secrets engines, auth methods or audit devices. */
 export type TableEntry = {
@@ -65,7 +66,7 @@ export class Store {
     // A compressed value begins with a letter for its algorithm.
     const isCompressed = text?.subarray(0, 3).equals(GZIP)
     const value = parseJson(String(isCompressed ? gunzipSync(text?.subarray(1) ?? '') : text))
-    return value?.constructor === Object ? (value as Shape) : undefined
+    return isRecord(value) ? (value as Shape) : undefined
   }
 }
 
