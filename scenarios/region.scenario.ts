@@ -22,7 +22,7 @@ export const common = {
 /** Whether a region acknowledges a write through its own load balancer. */
 async function acceptsWrites(cluster: Cluster): Promise<boolean> {
   const options = { body: { data: {} }, withinMs: 2000 }
-  const write = cluster.vault('balancer').call('POST', 'secret/data/drill/region', options)
+  const write = cluster.vault('balancer').call('POST', 'secret/data/vault-drill/region', options)
   return write.then(() => true).catch(() => false)
 }
 

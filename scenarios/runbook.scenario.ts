@@ -67,7 +67,9 @@ async function handOver(drill: Drill, avoid: ReadonlySet<string>): Promise<strin
       if (restarted.some((node) => healths.get(node) === 'standby')) throw new NotYet('one serves')
       return true
     })
-    await cluster.vault(leader).call('POST', 'secret/data/drill/hand-over', { body: { data: {} } })
+    await cluster
+      .vault(leader)
+      .call('POST', 'secret/data/vault-drill/hand-over', { body: { data: {} } })
     await cluster.vault(leader).call('PUT', 'sys/step-down')
   }
   await Promise.all([stepDown(), ...restarted.map((node) => drill.restart(node))])

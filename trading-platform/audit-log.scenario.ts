@@ -49,13 +49,13 @@ async function findReadable({ cluster }: InternalDrill): Promise<readonly string
 
 async function checkLogs(drill: InternalDrill): Promise<void> {
   const { cluster } = drill
-  const written = [...(await fingerprintSecrets(cluster, 'journal')).keys()]
+  const written = [...(await fingerprintSecrets(cluster, 'vault-drill/journal')).keys()]
   await run(drill, COLLECT_LOGS)
   await drill.wait('15s', 'the nodes send what the log host has missed')
   // Clients also read these secrets. The entry of a read must not count.
   const logs = await run(
     drill,
-    `cat $audit/* | sed -n '/"operation":"create"/ s/.*\\("secret.data.journal[^"]*"\\).*/\\1/p' | sort -u`,
+    `cat $audit/* | sed -n '/"operation":"create"/ s/.*\\("secret.data.vault-drill.journal[^"]*"\\).*/\\1/p' | sort -u`,
   )
   const logged = new Set(logs.split('\n'))
   await drill.check(

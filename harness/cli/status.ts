@@ -1,6 +1,6 @@
 import chalk from 'chalk'
 import { Command } from 'commander'
-import type { Cluster } from '../cluster/cluster.ts'
+import { CLIENT_PATH, type Cluster } from '../cluster/cluster.ts'
 import { diagnose } from '../cluster/diagnosis.ts'
 import { health } from '../cluster/vault/api.ts'
 import { formatPlannedFault, summarizeProbes } from '../drill/faults/fault.ts'
@@ -54,7 +54,7 @@ async function tryToWrite(cluster: Cluster) {
   const from = performance.now()
   const error = await cluster
     .vault('balancer')
-    .call('POST', 'secret/data/drill/canary', { body: { data: {} }, withinMs: 5000 })
+    .call('POST', `${CLIENT_PATH}canary`, { body: { data: {} }, withinMs: 5000 })
     .then(() => undefined, getErrorMessage)
   return { tookMs: Math.round(performance.now() - from), error }
 }

@@ -3,7 +3,7 @@ import { ExplainedError } from '../lib/explained-error.ts'
 import { quoteLastLines } from '../lib/quote-lines.ts'
 import { maskSecrets, type Secret } from '../lib/secret.ts'
 import { NotYet, until, type Wait } from '../lib/until.ts'
-import type { Cluster } from './cluster.ts'
+import { CLIENT_PATH, type Cluster } from './cluster.ts'
 import { checkReplication } from './replication.ts'
 import { explainStoppedServers } from './stopped-servers.ts'
 import { health, type Initialized, initialize, type VaultApi } from './vault/api.ts'
@@ -90,7 +90,7 @@ export async function waitUntilClusterServes(
   }
   await until(
     'a write through the load balancer is acknowledged',
-    () => cluster.vault('balancer').call('POST', 'secret/data/drill/ready', { body: { data: {} } }),
+    () => cluster.vault('balancer').call('POST', `${CLIENT_PATH}ready`, { body: { data: {} } }),
     { withinMs: 30_000, signal },
   ).catch(async (error) => {
     signal?.throwIfAborted()

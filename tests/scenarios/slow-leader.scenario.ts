@@ -9,7 +9,7 @@ export default scenario('The leader stops responding to requests, and stays the 
   steps: [
     incident('the API of the leader hangs', {
       inject: withInternals(dropRequests),
-      probe: ({ vault }) => vault.write('secret/data/drill/probe', { data: {} }),
+      probe: ({ vault }) => vault.write('secret/data/vault-drill/probe', { data: {} }),
       repair: runbook('writes-fail'),
       objectives: [rto()],
     }),

@@ -84,7 +84,7 @@ const COLLECTIONS: Readonly<Record<string, Collection>> = {
 /**
  * Yields the path and the data of each KV secret below a folder, except for deleted secrets.
  * @param folder ends with a slash, or is empty for the whole mount
- * @param skipped matches the subfolders to omit, such as `secret/journal/`
+ * @param skipped matches the subfolders to omit, such as `secret/vault-drill/`
  */
 export async function* walkSecrets(
   api: VaultApi,

@@ -1,11 +1,10 @@
-import type { Cluster } from '../../cluster/cluster.ts'
+import { CLIENT_PATH, type Cluster } from '../../cluster/cluster.ts'
 import { inServingRegion } from '../../cluster/serving-region.ts'
 import { isBug } from '../../lib/error-message.ts'
 import { pause } from '../../lib/until.ts'
-import { CLOCK_FOLDER } from '../secrets/stored-secrets.ts'
 
 /** The value of `DRILL_CLOCK`: the path of a secret whose key `now` is the Unix time in seconds. */
-export const CLOCK_PATH = `secret/data/${CLOCK_FOLDER}/time`
+export const CLOCK_PATH = `${CLIENT_PATH}clock`
 
 /**
  * Writes the time to a secret once a second, so that a health check can tell a fresh value from a

@@ -1,4 +1,4 @@
-import type { Cluster } from '../../cluster/cluster.ts'
+import { CLIENT_PATH, type Cluster } from '../../cluster/cluster.ts'
 import { restartNode } from '../../cluster/form-cluster.ts'
 import { readAppliedIndex } from '../../cluster/replication.ts'
 import { explainStoppedServers } from '../../cluster/stopped-servers.ts'
@@ -68,7 +68,7 @@ async function waitUntilCaughtUp(cluster: Cluster, node: string, signal: AbortSi
   /** Writes a secret, and returns the leader's applied index. */
   const write = async () => {
     const leader = await cluster.waitForLeader(signal)
-    await cluster.vault(leader).call('POST', 'secret/data/drill/ready', { body: { data: {} } })
+    await cluster.vault(leader).call('POST', `${CLIENT_PATH}ready`, { body: { data: {} } })
     return appliedBy(leader)
   }
   const target = await until('the leader acknowledges a write', write, wait)

@@ -1,4 +1,4 @@
-import type { Cluster } from '../../cluster/cluster.ts'
+import { CLIENT_PATH, type Cluster } from '../../cluster/cluster.ts'
 import { deleteRules } from '../../cluster/iptables.ts'
 import { health, VaultError } from '../../cluster/vault/api.ts'
 import { products } from '../../cluster/vault/products.ts'
@@ -49,7 +49,7 @@ export const AUDIT_BLOCKED: FaultKind<'logins'> = {
     async () => {
       const api = cluster.vault('balancer')
       const status = await health(api)
-      const read = api.call('GET', 'secret/data/drill/canary', { withinMs: 3000 })
+      const read = api.call('GET', `${CLIENT_PATH}canary`, { withinMs: 3000 })
       const [result] = await Promise.allSettled([read])
       const error = result.status === 'rejected' ? result.reason : undefined
       // A sealed or leaderless server fails at once, which says nothing about the audit device.

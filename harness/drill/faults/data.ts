@@ -1,5 +1,5 @@
 import { createS3Client } from '../../cluster/aws/aws.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import { CLIENT_PATH, type Cluster } from '../../cluster/cluster.ts'
 import { getAuditDisk, getDataDisk, SERVICE_UID } from '../../cluster/disks.ts'
 import { type Damage, damageObject } from '../../cluster/snapshot/damage.ts'
 import { health, VaultApi } from '../../cluster/vault/api.ts'
@@ -132,7 +132,7 @@ const DISK_HANGS: FaultKind<'disk'> = {
       const tools = await cluster.rootShell(node)
       const before = await tools.script(newest)
       const body = { data: {} }
-      const write = cluster.vault('balancer').call('POST', 'secret/data/drill/canary', { body })
+      const write = cluster.vault('balancer').call('POST', `${CLIENT_PATH}canary`, { body })
       await Promise.all([write.catch(() => {}), pause(2000)])
       if ((await tools.script(newest)) !== before)
         throw new NotYet(`the disk of ${node} accepts writes`)

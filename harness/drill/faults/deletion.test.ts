@@ -8,7 +8,8 @@ test.each([
   ['secret//acme', 'with its mount'],
   ['secret/tenants/*', 'with its mount'],
   ['secret/data/tenants', 'leave out data/'],
-  ['secret/journal', 'the drill keeps its own test data there'],
+  ['secret/vault-drill', 'the drill keeps its own test data there'],
+  ['secret/vault-drill/journal', 'the drill keeps its own test data there'],
 ])('the path %s is refused', (path, hint) => {
   expect(() => secretsDeleted(path)).toThrow(hint)
 })

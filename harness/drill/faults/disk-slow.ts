@@ -1,4 +1,4 @@
-import type { Cluster } from '../../cluster/cluster.ts'
+import { CLIENT_PATH, type Cluster } from '../../cluster/cluster.ts'
 import { type Duration, formatMs, parseMs } from '../../lib/time.ts'
 import { NotYet, pause } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
@@ -93,7 +93,7 @@ async function storeWrite(
 ): Promise<void> {
   const wait = { signal, withinMs: 60_000 }
   const write = () =>
-    cluster.vault(leader).call('POST', 'secret/data/drill/canary', { body: { data: {} }, ...wait })
+    cluster.vault(leader).call('POST', `${CLIENT_PATH}canary`, { body: { data: {} }, ...wait })
   const readAppliedIndex = async (name: string) => {
     type Status = { readonly raft_applied_index: number }
     return (await cluster.vault(name).call<Status>('GET', 'sys/leader', wait)).raft_applied_index

@@ -5,7 +5,7 @@ import {
   buildContainerEnvironment,
   writeHostEnvironment,
 } from '../../cluster/client-environment.ts'
-import type { Cluster } from '../../cluster/cluster.ts'
+import { CLIENT_PATH, type Cluster } from '../../cluster/cluster.ts'
 import { maskCommand } from '../../lib/mask-command.ts'
 import { say } from '../../lib/say.ts'
 import { maskSecrets } from '../../lib/secret.ts'
@@ -215,7 +215,7 @@ export class Sandbox {
     const write = () =>
       this.cluster
         .vault('balancer')
-        .call('POST', 'secret/data/drill/canary', { body: { data: {} }, withinMs: 1000, signal })
+        .call('POST', `${CLIENT_PATH}canary`, { body: { data: {} }, withinMs: 1000, signal })
     await until('a write succeeds', write, { withinMs, everyMs: 100, signal })
   }
 

@@ -1,18 +1,15 @@
 import { hash } from 'node:crypto'
-import type { Cluster } from '../../cluster/cluster.ts'
+import { type Cluster, RESERVED } from '../../cluster/cluster.ts'
 import { encodePath, type VaultApi } from '../../cluster/vault/api.ts'
 import { listMounts, type Mount, walkSecrets } from '../../cluster/vault/mounts.ts'
 import { SYNTHETIC } from '../../spec/amounts.ts'
 
-/** The folder of `secret/` to which checks write. No client uses it. */
+/** The folder below `CLIENT_PATH` to which checks write. No client uses it. */
 export const PROBES = 'postconditions'
-
-/** The folder of the clock secret in the mount `secret/`. */
-export const CLOCK_FOLDER = 'drill-clock'
 
 /** The folders that only the drill writes. They change constantly, or are too large to read. */
 export const DRILL_FOLDERS = new RegExp(
-  `^secret/(journal|register|deleted|${PROBES}|tenants/load-\\d+|${CLOCK_FOLDER}|${SYNTHETIC})/$`,
+  `^secret/(${RESERVED}(/.+)?|tenants/load-\\d+|${SYNTHETIC})/$`,
 )
 
 /** Yields the full path and the data of the KV secrets of all mounts, without the drill's own. */

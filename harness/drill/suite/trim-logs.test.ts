@@ -30,7 +30,7 @@ const LINES = [
   ['removes', 'a request', entry('request', 'update', 'sys/policies/acl/a')],
   ['removes', 'the response to a read', READ],
   ['removes', 'a write of the clients', entry('response', 'update', 'secret/data/a', CLIENTS)],
-  ['removes', 'a write of the drill', entry('response', 'update', 'secret/data/drill/ready')],
+  ['removes', 'a write of the drill', entry('response', 'update', 'secret/data/vault-drill/ready')],
 ] as const
 
 async function trim(log: string, leaks: readonly string[] = []): Promise<string> {

@@ -1,5 +1,5 @@
 import type { Readable } from 'node:stream'
-import type { Cluster, ClusterData } from '../../cluster/cluster.ts'
+import { CLIENT_PATH, type Cluster, type ClusterData } from '../../cluster/cluster.ts'
 import { inNewFolder } from '../../cluster/snapshot/unpack.ts'
 import { type VaultApi, VaultError } from '../../cluster/vault/api.ts'
 import { products } from '../../cluster/vault/products.ts'
@@ -15,7 +15,7 @@ import { createUnwrap, type SealData } from './seals.ts'
 
 const SNAPSHOT = '/v1/sys/storage/raft/snapshot'
 /** A secret that is written after the snapshot is saved. Once it is gone, the restore is complete. */
-const MARKER = 'secret/data/drill/before-synthetic-data'
+const MARKER = `${CLIENT_PATH}before-synthetic-data`
 
 /**
  * Fills a new cluster with `options.synthetic`, if set: saves a snapshot, appends entries, and
@@ -68,7 +68,7 @@ async function prepareEntries(root: VaultApi, amounts: Amounts) {
   type Mounts = { readonly data: Readonly<Record<string, { uuid: string; accessor: string }>> }
   const { data: mounts } = await root.call<Mounts>('GET', 'sys/mounts')
   const { data: methods } = await root.call<Mounts>('GET', 'sys/auth')
-  await root.call('POST', 'secret/data/drill/ready', { body: { data: {} } })
+  await root.call('POST', `${CLIENT_PATH}ready`, { body: { data: {} } })
   const { auth } = await root.call<{ auth: { accessor: string } }>(
     'POST',
     'auth/token/create-orphan',

@@ -11,7 +11,7 @@ export default scenario('The server restarts on a slow disk', {
       const times: number[] = []
       for (let i = 0; i < 5; i++) {
         const startMs = performance.now()
-        await drill.vault.write('secret/data/drill/canary', { data: {} })
+        await drill.vault.write('secret/data/vault-drill/canary', { data: {} })
         times.push(performance.now() - startMs)
       }
       return Math.min(...times) >= 100

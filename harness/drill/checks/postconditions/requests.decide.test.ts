@@ -52,8 +52,8 @@ const entry = (
 const log = [
   `2026-01-01T00:00:00Z stdout F ${entry('sys/rotate')}`,
   entry('auth/approle/login', { response: { data: { error: 'hmac-sha256:ab' } } }),
-  entry('secret/data/journal/1'),
-  entry('secret/data/drill/canary'),
+  entry('secret/data/vault-drill/journal/1'),
+  entry('secret/data/vault-drill/canary'),
   '{"time":{"cut":1}',
 ].join('\n')
 

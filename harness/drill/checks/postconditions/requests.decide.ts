@@ -74,7 +74,7 @@ export const isRoot = (token?: LoggedToken): boolean => token?.policies?.include
 /** The clients' token is unknown to an empty cluster, so their requests are recognized by path. */
 function isOfDrill(path: string): boolean {
   const [, folder = ''] = /^secret\/\w+\/((?:tenants\/)?[^/]+\/)/.exec(path) ?? []
-  return isMarker(path) || folder === 'drill/' || DRILL_FOLDERS.test(`secret/${folder}`)
+  return isMarker(path) || DRILL_FOLDERS.test(`secret/${folder}`)
 }
 
 /**

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import type { Cluster } from '../../../cluster/cluster.ts'
+import { CLIENT_PATH, type Cluster } from '../../../cluster/cluster.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
 import { ignoreStatus, listKeys } from '../../../cluster/vault/api.ts'
 import { findLockedRoles } from '../../../cluster/vault/lockout.ts'
@@ -28,7 +28,7 @@ export const SECRETS_RECOVERED: Condition = {
     const sample = await takeSample(context, read)
     // An RPO permits a rollback of the whole cluster, but this procedure must not make one.
     const vault = cluster.vault('balancer')
-    const probe = `secret/data/${PROBES}/${randomUUID()}`
+    const probe = `${CLIENT_PATH}${PROBES}/${randomUUID()}`
     const written = await takeSample(context, () =>
       vault.call('POST', probe, { body: { data: {} } }),
     )

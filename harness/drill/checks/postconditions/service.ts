@@ -63,7 +63,7 @@ export const NO_STANDBY_BEHIND: Condition = {
   observe: ({ cluster }, signal) =>
     eventually(cluster, signal, async () => {
       const body = { data: {} }
-      await cluster.vault('balancer').call('POST', `secret/data/${PROBES}/write`, { body })
+      await cluster.vault('balancer').call('POST', `${CLIENT_PATH}${PROBES}/write`, { body })
       const standbys = decide.filterStandbys(cluster.nodes, await cluster.healths())
       await checkReplication(cluster, signal, standbys)
       return standbys.join(', ')
