@@ -2,12 +2,13 @@ import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
 import type { ClusterData } from './cluster.ts'
 import { seedNamespace } from './namespace.ts'
+import { seedMounts } from './seed-mounts.ts'
 import type { VaultApi } from './vault/api.ts'
 import { hasFeature, products } from './vault/products.ts'
 
 /**
- * Enables audit devices, mounts `secret/`, writes policies, and seeds a namespace if the release
- * supports namespaces. Returns the clients' token.
+ * Enables audit devices, mounts `secret/`, writes policies, and seeds the drill's own mounts, and a
+ * namespace if the release supports namespaces. Returns the clients' token.
  * @param audit the audit devices: name → file on each node
  */
 export async function prepareVault(
@@ -24,6 +25,7 @@ export async function prepareVault(
   }
   await verbs.mount({ mount_point: 'secret', type: 'kv', options: { version: '2' } })
   if (hasFeature({ product, version }, 'namespaces')) await seedNamespace(root, signal)
+  await seedMounts(root, options, signal)
   // Just after the mount, writes fail with "Upgrading from non-versioned to versioned data".
   await until('secret/ accepts writes', () => verbs.write('secret/config', { max_versions: 500 }), {
     withinMs: 10_000,

@@ -9,7 +9,7 @@ import { DEFAULT_KEY_SHARES, type Seal } from '../../spec/cluster-options.ts'
 import { HEALTH, type Health } from './health.ts'
 import { createNodeVault, type RawRequest } from './node-vault.ts'
 
-type CallOptions = {
+export type CallOptions = {
   /** The timeout; 5 s by default. */
   readonly withinMs?: number
   readonly signal?: AbortSignal | undefined
