@@ -32,12 +32,11 @@ async function makeChanges(drill: Drill, kinds: readonly Change[]): Promise<void
   await drill.check('what is wrong before the disaster', [], () => findProblems(drill, kinds))
 }
 
-/** Reports what the restore has reverted, and fixes it. */
+/** Reports what the restore has done outside of Vault, and repeats the changes. */
 async function followUp(drill: Drill, procedure: string, kinds: readonly Change[]): Promise<void> {
   const restoredMs = Date.now()
   for (const kind of kinds) {
-    const { what, planted, advice } = kind
-    drill.cameBack({ what, planted, found: await find(drill, kind), advice })
+    if (kind.row) drill.cameBack({ what: kind.what, ...kind.row, found: await find(drill, kind) })
   }
   const surviving = kinds.filter(({ survives }) => survives)
   await drill.check('what must survive a restore, and did not', [], () =>

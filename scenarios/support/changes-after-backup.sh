@@ -116,13 +116,3 @@ issue_and_revoke() {
   for name in a b; do write pki/issue/app common_name=app > new.$name; done
   write pki/revoke serial_number=$(jq -r .data.serial_number new.$it)
 }
-
-check_cached_version() {
-  version=$(put_secret cached 3 | jq .data.version)
-  [ $version -gt 2 ] || wrong version 2 is given out twice, so a cache may keep the lost one
-}
-
-rotate_and_encrypt() {
-  write transit/keys/$it/rotate
-  write transit/encrypt/$it plaintext=bG9zdA== | jq -r .data.ciphertext > text
-}
