@@ -31,6 +31,7 @@ nav:
           - guides/configuration.md
           - guides/kubernetes.md
           - guides/test-data.md
+          - guides/losses.md
           - guides/size.md
       - Test your runbook:
           - guides/runbook.md

@@ -53,6 +53,20 @@ test.for([80, 120])('five green scenarios take at most 19 lines of %d columns', 
   )
 })
 
+test('what a restore has lost stands below the numbers of one scenario', async () => {
+  const record = withSameServers(readKeptRun('full-restore'))
+  const lost = [{ mount: 'pki/', effect: 'back', text: 'role "a"', count: 1 }] as const
+  const at = record.events.at(-1)?.at ?? 0
+  const event = { type: 'losses', from: 0, at, lost, reverted: [], refused: [] } as const
+  const restore = { ...record, events: record.events.toSpliced(-1, 0, event) }
+  expect((await show([restore])).join('\n')).toMatch(
+    /RPO.*\nLost in this drill\n {2}pki\/ {2}role "a": it exists again.*\nPASSED/s,
+  )
+  expect(await show([restore, withSameServers(readKeptRun('leader-crash-2'))])).toContain(
+    'The report says what a restore has lost in full-restore',
+  )
+})
+
 test('one scenario has its numbers beside their limits, and says its result once', async () => {
   const text = (await show([readKeptRun('deleted-tenant')])).join('\n')
   expect(text).toMatch(/^✗ RTO +5 min 35 s +limit 5 s +5 min of it assumed$/m)

@@ -1,6 +1,7 @@
 import { readCodeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
 import { toSentence } from '../lib/sentence.ts'
+import { listLossSections } from '../report/losses.ts'
 import { buildOverview } from '../report/overview.ts'
 import type { Run } from '../report/read-run.ts'
 import type { ScenarioRun } from '../report/run-kind.ts'
@@ -19,6 +20,7 @@ import { describePerson, hashChecksumFile } from '../verdict/record/signature.ts
 import { isDone } from './action-fields.ts'
 import { type Audit, describeBegunEntries, explainOpen, summarizeAudit } from './audit.ts'
 import { type Finding, summarizeFinding } from './corrective-actions.ts'
+import { GENERAL } from './demands.ts'
 import { countsAsEvidence } from './drills.ts'
 import { describeCommit, type Entry } from './entries.ts'
 import { renderFirstPage } from './first-page.ts'
@@ -88,6 +90,7 @@ ${renderSignOff(author && isVerified ? describePerson(author, true) : author)}
     ['Requirement', 'Status', 'Newest result', 'In the period', 'Evidence'],
     rows.map((row) => tabulateRow(row, link)),
   )}</div>
+${renderLosses(rows, link)}
 ${renderPart(
   "The team's other scenarios",
   ['Scenario', 'Newest result', 'Runs passed', 'Evidence'],
@@ -137,6 +140,18 @@ ${cited.length > 0 && html`<h2>What was tested</h2>${cited.map((each) => renderC
 <footer>This report was written by vault-drill at commit ${commit}${isChanged && ', with changes'}. ${describeSource(options)}</footer>`
   return renderPage(`Audit report, ${when}`, HEAD, body)
 }
+
+/** Says what the restore behind each row of the RPO has lost. */
+const renderLosses = (rows: readonly Row[], link: Link) =>
+  rows.map(({ title, time, evidence: [sample] }) => {
+    if (sample === undefined || time?.label !== GENERAL.rpo.label) return false
+    const { drill, scenario } = sample
+    const sections = renderHtml(listLossSections(scenario.verdict, time.ms))
+    return (
+      sections.length > 0 &&
+      html`<h2>What a restore loses</h2><p>${title}: from ${scenario.plan.name}, ${link(drill)}.</p>${sections}`
+    )
+  })
 
 function describeClauses(clauses: Audit['clauses']): string | false {
   const shown = clauses.filter(({ evidence }) => evidence)

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
@@ -25,6 +25,7 @@ import type { RunRecord } from '../verdict/record/read-record.ts'
 import type { Disaster, ObjectiveResult, Verdict } from '../verdict/record/verdict.ts'
 import type { WatchPlan } from '../watch/record/plan.ts'
 import { buildAudit, summarizeAudit } from './audit.ts'
+import { renderAuditPage } from './audit-page.ts'
 import { renderFirstPage } from './first-page.ts'
 import { readPolicy } from './policy.ts'
 import { readReview } from './review.ts'
@@ -100,6 +101,20 @@ test('a killed standby measures neither the RTO nor the RPO, also on its own pag
 test('the signed report of a restore says which scenario has the RTO and the RPO', async () => {
   const { 'report.html': page } = await renderPages(restored.run)
   expect(page).toMatch(/RTO and RPO of a restore.{0,20}see full-restore \(passed\)/)
+})
+
+test('the audit report says what the restore behind the RPO has lost', async () => {
+  const lost = [{ mount: 'transit/', effect: 'key-lost', text: 'key <a>', count: 1 }] as const
+  const reverted = [{ mount: 'pki/', effect: 'revocation-lost' }] as const
+  const run = editRun(await drill('restore', '08-18'), ({ verdict }) => ({
+    verdict: { ...verdict, losses: { lost, reverted, refused: [] } },
+  }))
+  writeFileSync(join(run.run.folder, 'SHA256SUMS'), '')
+  const policy = await readPolicy(loadProject(writeProject(home)), PLANNERS)
+  const page = renderAuditPage(buildAudit([run], policy, PERIOD), { locate: () => '' })
+  expect(page).toMatch(
+    /What a restore loses.*key &#60;a&#62;: data that.*also reverts the last \d.*pki\/.*revocations, so/s,
+  )
 })
 
 describe('after a restore', async () => {

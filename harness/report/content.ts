@@ -17,6 +17,7 @@ import { DEFAULT_SOURCE } from '../verdict/record/objectives.ts'
 import { describeNotApplicable } from '../verdict/record/run-header.ts'
 import { isUnjudged, type ObjectiveResult, type Verdict } from '../verdict/record/verdict.ts'
 import { groupObjectives, isSentence, listNumbers, toFigure } from './figures.ts'
+import { listLossSections } from './losses.ts'
 import { type Run, readEvents } from './read-run.ts'
 import type { ScenarioRun } from './run-kind.ts'
 import type { Cell, Section } from './section.ts'
@@ -56,6 +57,7 @@ export function listObjectiveSections(verdict: Verdict): readonly Section[] {
   })
   return [
     tabulate(main),
+    ...listLossSections(verdict),
     { ...tabulate(checks), title: countPassedChecks(checks), isFolded: true },
     {
       ...tabulate(consequences),

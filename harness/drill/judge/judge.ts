@@ -28,6 +28,7 @@ import { deriveFacts, type Facts, narrowFacts } from './facts.ts'
 import { listHealingCaveats } from './healings.ts'
 import { judgeLoad } from './latency.ts'
 import { tabulateLatencies } from './latency-table.ts'
+import { collectLosses } from './losses.ts'
 import { judgeWrites } from './lost-writes.ts'
 import { judgeNoOutage, judgeUncoveredOutages } from './no-outage.ts'
 import { findStepSpan } from './periods.ts'
@@ -49,7 +50,8 @@ export function judgeDrill(record: DrillRecord): Verdict {
   const verdict = buildVerdict(record, assessment)
   const again = decideSecondAttempt(verdict, assessment.ending, facts)
   const disasters = measureDisasters(facts, assessment)
-  return { ...verdict, data: describeData(record), disasters, ...again }
+  const losses = collectLosses(facts)
+  return { ...verdict, data: describeData(record), disasters, ...(losses && { losses }), ...again }
 }
 
 function assessDrill(facts: Facts): Assessment {

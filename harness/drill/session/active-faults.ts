@@ -110,13 +110,15 @@ export class ActiveFaults {
 
   /** Finishes what must see the cluster without these faults. */
   async #prepare(faults: readonly Fault[], isFunction: boolean): Promise<void> {
-    const { current, checks, operator, deletions, stops } = this.#context
+    const { current, checks, operator, deletions, losses, stops } = this.#context
     if (current.running) decide.requireDeclaredFaults(current.running, faults)
     await checks.settle()
     await this.startNewApplications()
     // Sample the baseline for side effects. The operator's host adds policies, so wait for it first.
     const needsBaseline = (await operator.ifOpened()) !== undefined || isFunction
-    if (this.active.length === 0 && needsBaseline) await checks.sideEffects?.sample()
+    if (this.active.length === 0 && needsBaseline) {
+      await losses?.beforeFault(current.step, async () => checks.sideEffects?.sample())
+    }
     await deletions.release(faults, stops)
   }
 

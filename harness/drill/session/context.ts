@@ -7,6 +7,7 @@ import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import { type Change, covers } from '../../verdict/record/changes.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import type { Applications } from '../applications/applications.ts'
+import { LossWatch } from '../backups/losses.ts'
 import { readUserAwsRequests } from '../checks/postconditions/requests.ts'
 import { ProcedureChecks } from '../checks/procedure-checks.ts'
 import { readInventory } from '../checks/side-effects/inventory.ts'
@@ -49,6 +50,8 @@ export type Context = SessionSetup & {
   readonly current: Position
   readonly checks: ProcedureChecks
   readonly deletions: DeletionClient
+  /** Unset in a control. */
+  readonly losses: LossWatch | undefined
   readonly operator: OperatorHost
   readonly obstacles: Obstacles
   readonly overhead: Overhead
@@ -77,7 +80,8 @@ type Position = {
 export function createContext(setup: SessionSetup): Context {
   const { plan, cluster, events, stops } = setup
   const probeRequests = new Set<string>()
-  const sideEffects = setup.isControl ? undefined : createSideEffects(setup, probeRequests)
+  const losses = setup.isControl ? undefined : new LossWatch({ ...setup, signal: stops })
+  const sideEffects = losses && createSideEffects(setup, probeRequests, losses)
   const checks = new ProcedureChecks({ cluster, events, signal: stops }, sideEffects)
   const operator = new OperatorHost(setup)
   return {
@@ -87,6 +91,7 @@ export function createContext(setup: SessionSetup): Context {
     current: {},
     checks,
     deletions: new DeletionClient(cluster, events, plan.deletedFolders),
+    losses,
     operator,
     obstacles: new Obstacles(cluster, () => operator.hasBackgroundJobs()),
     overhead: new Overhead(events),
@@ -98,7 +103,11 @@ export function createContext(setup: SessionSetup): Context {
 /** A cluster may serve several scenarios, and keeps what their procedures have created. */
 const createdSecrets = new WeakMap<Cluster, Map<string, Item | undefined>>()
 
-function createSideEffects(setup: SessionSetup, probeRequests: ReadonlySet<string>): SideEffects {
+function createSideEffects(
+  setup: SessionSetup,
+  probeRequests: ReadonlySet<string>,
+  losses: LossWatch,
+): SideEffects {
   const { cluster, events } = setup
   const created = createdSecrets.get(cluster) ?? new Map()
   createdSecrets.set(cluster, created)
@@ -112,7 +121,7 @@ function createSideEffects(setup: SessionSetup, probeRequests: ReadonlySet<strin
     created,
     omitted: listOmitted(cluster),
     mayBeOfClients: (change) => hasOtherClients(setup) && isAsOfClients(change),
-    read: () => readInventory(cluster),
+    read: () => readInventory(cluster).then(losses.observe),
     readWrites: async (sinceMs) =>
       findLastingWrites(await readUserAwsRequests({ cluster, events }, sinceMs)),
   })

@@ -138,6 +138,7 @@ async function endIncident(run: Run, step: number): Promise<void> {
     await probe?.requireRecovery(current.quietSince)
     await stopProbe(session)
     await checks.sideEffects?.reportUnrestored()
+    session.losses?.afterRepair()
     faults.forget()
   })
   await runPeriod(run, { kind: 'after', step })

@@ -57,10 +57,14 @@ export class Procedures {
   async run(written: string, options: ProcedureOptions = {}): Promise<void> {
     const context = this.#context
     const { plan, cluster, events, runbook, askWho, checks, obstacles, overhead, signal } = context
+    const { losses, current } = context
     const { procedure, values } = this.#resolve(written, options)
     signal.throwIfAborted()
     const operator = await context.operator.open()
     await this.#provideReplicas(procedure)
+    if (this.#faults.active.length === 0) {
+      await overhead.include(async () => losses?.beforeProcedure(procedure, current.step))
+    }
     const faults = this.#faults.beginProcedure()
     context.commands.push(toRunbookCommand(procedure, values))
 

@@ -161,6 +161,11 @@ const EVENTS: EventRules<CommonEvent> = {
   unresponsive: { node: 'name', dump: 'omit' },
   snapshot: names('sha256'),
   restore: names('sha256'),
+  losses: {
+    lost: () => [],
+    reverted: names('mount', 'effect'),
+    refused: { mount: 'name', why: 'sentence' },
+  },
   'backups-aged': {},
   'backup-job': {},
   'backups-lost': { claims: 'name' },

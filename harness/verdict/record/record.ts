@@ -6,6 +6,7 @@ import { list, Ms } from '../../lib/schemas.ts'
 import { INSTANCE_FIELDS, SYMPTOMS } from './applications.ts'
 import { PathBelow } from './files.ts'
 import { Format } from './format.ts'
+import { Losses } from './losses.ts'
 import { Period } from './objectives.ts'
 
 /**
@@ -373,6 +374,11 @@ export const CommonEvent = z.discriminatedUnion('type', [
    */
   event('snapshot', { ...Span.shape, sha256: z.string() }),
   event('restore', { ...Span.shape, sha256: z.string() }),
+  /**
+   * What the state before a fault has, at `from`, and the state after its repair lacks. `lost` has
+   * the items of the scenario and the applications, and `reverted` the drill's own routine changes.
+   */
+  event('losses', { from: Ms, ...Losses.shape }),
   /** The backups that were saved before `from` count as `byMs` older: a drill waits for no schedule. */
   event('backups-aged', { from: Ms, byMs: Ms }),
   /** The user's backup job has run. `tokenTtlMs` is set for a token that it keeps between runs. */
@@ -510,7 +516,7 @@ export const Operation = z.strictObject({
   /** The workload of the client; see `drill/traffic/clients.ts`. */
   lane: Lane,
   f: z.enum(['write', 'read', 'delete', 'health']),
-  /** Path below `secret/data/`, or the node's name for `health`. */
+  /** Path below the folder of the clients, or the node's name for `health`. */
   key: z.string(),
   /** The recipient of the request: `balancer` or a node. */
   via: z.string(),

@@ -5,6 +5,7 @@ import { type CaveatOrDoubt, dedupeCaveats } from '../caveats.ts'
 import { INSTANCE_FIELDS } from './applications.ts'
 import { ClusterFacts } from './cluster-facts.ts'
 import { Format } from './format.ts'
+import { Losses } from './losses.ts'
 import { Objective, Period } from './objectives.ts'
 import {
   DeliveredAlert,
@@ -417,6 +418,8 @@ export const Verdict = StoredVerdict.extend({
   realCluster: z.strictObject({ facts: ClusterFacts, savedAt: z.number() }).optional(),
   /** The audit report judges these by the project's general limits. */
   disasters: list(Disaster).optional(),
+  /** What the restores of a drill have undone. It has no part in the result. */
+  losses: Losses.optional(),
   /** The IDs of the objectives that the run's own version found missed. Set if this one judges otherwise. */
   recordedMisses: list(z.string()).optional(),
   /** The version of k6, if it ran. */
