@@ -127,8 +127,8 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
   describe.each(['awskms', 'shamir'] as const)(`${product} under %s`, (seal) => {
     const run = `snapshot-source-${product}-${seal}`
     const backup = join(folder, `${run}.snap`)
-    // a, b, c, one that the start of the cluster wrote, and three in OpenBao's namespace
-    const stored = product === 'openbao' ? 7 : 4
+    // a, b, c, two that the start of the cluster wrote, and three in OpenBao's namespace
+    const stored = product === 'openbao' ? 8 : 5
     let cluster: DockerCluster
 
     beforeAll(async () => {

@@ -18,7 +18,7 @@ test('an ordinary user restores a lost cluster, and signs the run as evidence', 
     sed 's/# raft: .*/raft: ${FAST_RAFT}/' vault-drill.yaml > tuned && mv tuned vault-drill.yaml
     vault-drill run full-restore`,
   )
-  expect(printed).toMatch(/✓ RTO.*✓ RPO.*^PASSED full-restore/ms)
+  expect(printed).toMatch(/✓ RTO.*✓ RPO.*^A restore reverts.*key rotations.*^PASSED full-restore/ms)
   const { scenarios } = await readRun(join(user.project, 'reports/latest'), KINDS)
   const { folder } = scenarios[0] as ScenarioRun
 

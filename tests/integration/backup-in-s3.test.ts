@@ -58,7 +58,8 @@ test('the snapshot that the backup procedure stores in S3 is restored and read',
   const command = `vault-drill snapshot test s3://${cluster.names.bucket}/ --token-fd 3 3< token`
   const { status, printed } = await runShell(`unset AWS_PROFILE; ${command}`, folder, { env })
   expect(printed).toMatch(/^PASSED s3:.*\.snap/m)
-  // a, b, c and one that the start of the cluster wrote
-  expect(printed).toMatch(/✓ its secrets can be read: 4 of 4 values returned; in .*secret\/ \(4\)/)
+  // a, b, c and two that the start of the cluster wrote
+  expect(printed).toMatch(/✓ its secrets can be read: 5 of 5 values returned; in .*secret\/ \(4\)/)
+  expect(printed).toMatch(/✓ its engines and auth methods work: .*vault-drill\/pki\//)
   expect(status).toBe(0)
 })
