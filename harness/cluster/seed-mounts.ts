@@ -22,7 +22,8 @@ export async function seedMounts(
   const options = { withinMs: seconds(10), signal }
   const post = bindPost(root, '', options)
   async function mount(table: 'mounts' | 'auth', type: string, settings = {}): Promise<Post> {
-    const path = `${RESERVED}/${type}`
+    // The suffix keeps a team's `vault auth list | grep approle/` from matching.
+    const path = `${RESERVED}/${type}-${NAME}`
     await post(`sys/${table}/${path}`, { type, ...settings })
     return bindPost(root, `${table === 'auth' ? 'auth/' : ''}${path}/`, options)
   }
@@ -32,7 +33,7 @@ export async function seedMounts(
     mount('mounts', 'kv', { options: { version: '2' } }).then(async (kv) => {
       // Just after the mount, writes fail with "Upgrading from non-versioned to versioned data".
       const wait = { ...options, everyMs: 25 }
-      await until(`${RESERVED}/kv/ accepts writes`, () => kv('config', { max_versions: 10 }), wait)
+      await until('the seeded KV mount accepts writes', () => kv('config', { max_versions: 10 }), wait)
       await createAndChange(ROUTINES['kv-v2'], kv)
     }),
     mount('mounts', 'pki', { config: { max_lease_ttl: TEN_YEARS } }).then(seedPki),

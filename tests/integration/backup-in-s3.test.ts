@@ -60,6 +60,6 @@ test('the snapshot that the backup procedure stores in S3 is restored and read',
   expect(printed).toMatch(/^PASSED s3:.*\.snap/m)
   // a, b, c and two that the start of the cluster wrote
   expect(printed).toMatch(/✓ its secrets can be read: 5 of 5 values returned; in .*secret\/ \(4\)/)
-  expect(printed).toMatch(/✓ its engines and auth methods work: .*vault-drill\/pki\//)
+  expect(printed).toMatch(/✓ its engines and auth methods work: .*vault-drill\/pki-example\//)
   expect(status).toBe(0)
 })
