@@ -11,7 +11,6 @@ import { keptRuns, readKeptRun } from '../support/kept-run.ts'
 const MISSING_EVENTS: Readonly<Record<string, string>> = {
   'check/after-restore': 'vault-drill run old-backup',
   canary: 'a watch of a restore whose backup is older than the watch, with a canary',
-  losses: 'vault-drill run full-restore',
   'backups-lost': 'the case kubernetes-restore/volume-destroyed',
   'cron-jobs': 'the case kubernetes-restore',
   control: 'the case idle-repair',
