@@ -33,7 +33,11 @@ export async function seedMounts(
     mount('mounts', 'kv', { options: { version: '2' } }).then(async (kv) => {
       // Just after the mount, writes fail with "Upgrading from non-versioned to versioned data".
       const wait = { ...options, everyMs: 25 }
-      await until('the seeded KV mount accepts writes', () => kv('config', { max_versions: 10 }), wait)
+      await until(
+        'the seeded KV mount accepts writes',
+        () => kv('config', { max_versions: 10 }),
+        wait,
+      )
       await createAndChange(ROUTINES['kv-v2'], kv)
     }),
     mount('mounts', 'pki', { config: { max_lease_ttl: TEN_YEARS } }).then(seedPki),

@@ -35,6 +35,13 @@ test('the statement has the named losses first, and changes no result', () => {
   `)
 })
 
+test('an informational RPO with another backup interval does not give the time', () => {
+  const { objectives } = judgeWith('full-restore', LOSSES)
+  const daily = objectives.map((each) => ({ ...each, isInformational: true, value: 86_400_000 }))
+  const sections = listLossSections({ losses: LOSSES, objectives: [...objectives, ...daily] })
+  expect(renderPlainText(sections)).toContain('the last 30 min 15 s of')
+})
+
 test('an incident without a restore has no statement', () => {
   expect(listLossSections(judgeWith('leader-crash', LOSSES))).toEqual([])
 })

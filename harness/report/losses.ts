@@ -98,8 +98,8 @@ export function listLossSections(
 
 /** Without the assumed backup interval, an RPO says nothing about a real restore. */
 function findRpo(objectives: Verdict['objectives']): number | undefined {
-  const times = objectives.flatMap(({ kind, assumedMs, value }) =>
-    kind === 'rpo' && assumedMs && value ? value : [],
+  const times = objectives.flatMap(({ kind, isInformational, assumedMs, value }) =>
+    kind === 'rpo' && !isInformational && assumedMs && value ? value : [],
   )
   return times.length > 0 ? Math.max(...times) : undefined
 }
