@@ -7,7 +7,7 @@ import type { Change, Part } from '../../../verdict/record/changes.ts'
 import { ABOUT, type About, type Item, type Items, isConcealed, isSame } from './item.ts'
 
 /** One item that differs. */
-export type Difference = About & Pick<Change, 'verb' | 'name'> & { readonly fields: string }
+type Difference = About & Pick<Change, 'verb' | 'name'> & { readonly fields: string }
 
 /** A server rounds times to seconds, and the reading itself takes a moment. */
 const EXPIRY_SLACK_MS = seconds(2)
@@ -16,7 +16,7 @@ const EXPIRY_SLACK_MS = seconds(2)
  * Lists each item that differs from all baselines, also those that a login or the time explains.
  * @param baselines the accepted states; a difference is described relative to the first
  */
-export function listDifferences(
+function listDifferences(
   baselines: readonly [Items, ...Items[]],
   after: Items,
 ): readonly Difference[] {
