@@ -2,10 +2,12 @@
 
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Alert } from '../../cluster/monitoring.ts'
+import { isBug } from '../../lib/error-message.ts'
 import { type Operator, openOperator, type ProcedureOptions } from '../../runbook/operator.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import { type Change, covers } from '../../verdict/record/changes.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
+import { ofType } from '../../verdict/record/find-events.ts'
 import type { Applications } from '../applications/applications.ts'
 import { LossWatch } from '../backups/losses.ts'
 import { readUserAwsRequests } from '../checks/postconditions/requests.ts'
@@ -15,6 +17,7 @@ import { SideEffects } from '../checks/side-effects/side-effects.decide.ts'
 import { findLastingWrites } from '../checks/side-effects/writes.decide.ts'
 import type { Item } from '../checks/store/item.ts'
 import { listOmitted } from '../checks/store/read-store.ts'
+import { recordUnseenRestores } from '../checks/unseen-restores.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Step } from '../scenario/steps.ts'
 import { DeletionClient } from '../traffic/deletion-client.ts'
@@ -121,10 +124,25 @@ function createSideEffects(
     created,
     omitted: listOmitted(cluster),
     mayBeOfClients: (change) => hasOtherClients(setup) && isAsOfClients(change),
-    read: () => readInventory(cluster).then(losses.observe),
+    async read() {
+      const [reading] = await Promise.all([readInventory(cluster), findRestores(setup)])
+      return losses.observe(reading)
+    },
     readWrites: async (sinceMs) =>
       findLastingWrites(await readUserAwsRequests({ cluster, events }, sinceMs)),
   })
+}
+
+/** A user's procedure may restore by a program or in a pod, where no stub reports it. */
+async function findRestores({ cluster, events }: SessionSetup): Promise<void> {
+  if (ofType(events.all, 'step').every(({ origin }) => origin === 'built-in')) return
+  await cluster
+    .logs()
+    .then((logs) => recordUnseenRestores(cluster, events, logs))
+    .catch((error) => {
+      // The end of the run tries again, and reports the error.
+      if (isBug(error)) throw error
+    })
 }
 
 /** Whether applications or the user's k6 script send requests that look like those of a procedure. */

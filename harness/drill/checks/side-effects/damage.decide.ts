@@ -29,7 +29,14 @@ const GENERATED: Partial<Record<Part, readonly string[]>> = {
   'audit-devices': ['accessor'],
   'secrets-engines': ['accessor'],
   'auth-methods': ['accessor'],
-  entries: ['id', 'role_id', 'PasswordHash', 'member_entity_ids', 'parent_group_ids'],
+  entries: [
+    'id',
+    'role_id',
+    'PasswordHash',
+    'member_entity_ids',
+    'parent_group_ids',
+    'revocation_signature_algorithm',
+  ],
   'raft-peers': ['voter'],
   'key-shares': ['version'],
 }

@@ -267,6 +267,7 @@ test.each([
   ['long before the snapshot', 'policies', 1, 'saved', 5, true],
   ['long after the snapshot', 'policies', 4, 'saved', 5, true],
   ['at a snapshot that was not restored', 'policies', 2, 'other', 5, true],
+  ['at any time before an unknown snapshot', 'policies', 1, '', 5, false],
   ['at a snapshot that was restored earlier', 'policies', 2, 'saved', 4, true],
   ['at a snapshot that cannot hold it', 'buckets', 2, 'saved', 5, true],
 ] as const)(
@@ -277,6 +278,7 @@ test.each([
     )
     for (let i = 0; i < 4; i++) await effects.sample()
     add({ type: 'snapshot', from: 2, to: 2, sha256: 'saved' }, 2)
+    add({ type: 'snapshot', from: 4, to: 4, sha256: 'other' }, 4)
     add({ type: 'restore', from: at, to: at, sha256 }, at)
     await run('one')
     const changed = { ...adds(part), verb: 'changes', detail: `text is ${last}, was 5` } as const

@@ -329,7 +329,12 @@ export class SideEffects {
   #findSnapshotReadings(from: number, isUsable: (reading: Reading) => boolean): readonly Reading[] {
     const earlier = this.#readings.filter((reading) => reading.at <= from && isUsable(reading))
     const restores = ofType(this.#events.all, 'restore').filter(({ at }) => at >= from)
-    return ofType(this.#events.all, 'snapshot')
+    const snapshots = ofType(this.#events.all, 'snapshot')
+    // The drill cannot identify an encrypted backup, which may have any earlier state.
+    const isKnown = (restore: { sha256: string }) =>
+      snapshots.some(({ sha256 }) => sha256 === restore.sha256)
+    if (!restores.every(isKnown)) return earlier
+    return snapshots
       .filter(({ sha256 }) => restores.some((restore) => restore.sha256 === sha256))
       .flatMap(({ to }) => [
         earlier.findLast(({ at }) => at <= to),

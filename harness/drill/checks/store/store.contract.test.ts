@@ -118,7 +118,12 @@ describe.for(['vault', 'openbao'] as const)('on %s', (product) => {
       .map(([path]) => path.slice(1).replaceAll(/\{\w+\}/g, 'oracle'))
       .filter((path) => TESTED.test(path) && !/\/(data|metadata|code|login|authorize)\b/.test(path))
       .sort()
-    const read = (path: string) => call('GET', path).then((it) => it?.data, ignoreRefusal)
+    const read = async (path: string) => {
+      const { data } = (await call('GET', path).catch(ignoreRefusal)) ?? {}
+      // Each write changes these, also one that repeats the old values.
+      const { last_update_time, modify_index, modified, version, ...settings } = data ?? {}
+      return data && settings
+    }
     const requests = [
       ...[1, 1, 2].flatMap((n) => readable.map((path) => ['POST', path, createBody(n)] as const)),
       ...readable.toReversed().map((path) => ['DELETE', path, undefined] as const),
