@@ -1,7 +1,7 @@
 /** Reads the entries of mounts and of the server. One that has no reader here is read field by field. */
 
 import { createHmac, createPublicKey, hash, X509Certificate } from 'node:crypto'
-import { canonicalSetting } from '../../../cluster/vault/canonical.ts'
+import { canonicalPolicy, canonicalSetting } from '../../../cluster/vault/canonical.ts'
 import { conceal, concealFields, createItem, type Items } from './item.ts'
 import { type Entry, getPrefix, locateMount, type Store } from './store.ts'
 
@@ -32,6 +32,15 @@ export function readEntry(
     ([name]) => !OWN_FIELDS.test(name) && !(COPIES.test(name) && 'token_policies' in fields),
   )
   return createItem({ noun }, concealFields(Object.fromEntries(set)))
+}
+
+/** A policy of OpenBao can also expire, or require check-and-set. */
+export function readPolicy(store: Store, { namespace, name, storageKey }: Entry): Items {
+  type Policy = { Raw: string; Expiration?: string; CASRequired?: boolean }
+  const { Raw = '', Expiration = '', CASRequired } = store.readJson<Policy>(storageKey) ?? {}
+  const fields = { text: canonicalPolicy(Raw), expiration: Expiration, cas_required: CASRequired }
+  const expiresAt = Math.max(0, Date.parse(Expiration)) || undefined
+  return { [`${namespace}${name}`]: createItem({ expiresAt }, concealFields(fields)) }
 }
 
 /** The server rotates the password of a static role. */
@@ -121,7 +130,7 @@ export function readPkiSettings(store: Store, entries: readonly Entry[]): Items 
   const items = entries.map((entry) => {
     const stored = store.readJson(entry.storageKey)
     const fields = Object.entries(stored ?? {})
-      .filter(([name]) => name !== 'ca_chain') // the server derives it
+      .filter(([name]) => name !== 'ca_chain' && name !== 'version') // the server sets them
       .map(([name, value]) => [name, names.get(value) ?? value])
     const known = names.get(entry.name)
     const name = known ? `${locateMount(entry)}${entry.noun}s/${known}` : entry.path

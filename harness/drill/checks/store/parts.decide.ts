@@ -1,6 +1,5 @@
 /** Sorts each stored entry into a part. Only the entries of {@link BY_SERVER} are not compared. */
 
-import { canonicalPolicy } from '../../../cluster/vault/canonical.ts'
 import { BUILT_IN_ENGINE } from '../../../cluster/vault/mounts.ts'
 import type { Part } from '../../../verdict/record/changes.ts'
 import {
@@ -8,12 +7,13 @@ import {
   readConnection,
   readEntry,
   readPkiSettings,
+  readPolicy,
   readSecretIds,
   readStaticRole,
   readTransitKey,
 } from './entries.decide.ts'
 import { readEntities, readGroups } from './identity.decide.ts'
-import { ABOUT, conceal, createItem, type Items, omitEmpty } from './item.ts'
+import { ABOUT, createItem, type Items, omitEmpty } from './item.ts'
 import { readPlainSecret, readVersionedSecret } from './kv.decide.ts'
 import { readLeases } from './leases.decide.ts'
 import { type Entry, locateMount, type Store, type TableEntry } from './store.ts'
@@ -91,11 +91,9 @@ export function sortIntoParts(store: Store, term: number): StoreItems {
     const secretIds = entries.filter(({ noun }) => noun === 'secret ID')
     const ofPki: Entry[] = []
     for (const entry of entries.filter(isCompared)) {
-      const { noun, mount, namespace, name, path, storageKey } = entry
-      if (noun === 'policy') {
-        const rules = conceal(canonicalPolicy(String(store.readJson(storageKey)?.Raw)))
-        add('policies', { [`${namespace}${name}`]: { text: rules } })
-      } else if (noun === 'metadata of a secret') add('secrets', readVersionedSecret(store, entry))
+      const { noun, mount, path } = entry
+      if (noun === 'policy') add('policies', readPolicy(store, entry))
+      else if (noun === 'metadata of a secret') add('secrets', readVersionedSecret(store, entry))
       else if (noun === 'secret') add('secrets', readPlainSecret(store, entry))
       else if (noun === 'internal key') add(...readInternalKey(store, entry))
       else if (noun === 'bucket of entities') add('entries', readEntities(store, entry))
