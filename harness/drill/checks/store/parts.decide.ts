@@ -42,7 +42,8 @@ const BY_SERVER = new RegExp(
     'core/login/', // lockouts
     'sys/(counters|billing)/',
     'sys/policy/(response-wrapping|control-group)$',
-    'raftchunking/',
+    // No request writes outside of these folders. Vault counts its certificates there, for example.
+    '(?!(core|sys|logical|auth|audit)/)',
   ].join('|')})`,
 )
 
