@@ -185,6 +185,6 @@ test('a namespace with its own seal is named, and hides no damage elsewhere', as
     /namespace tenant\/ is sealed.* a restore also needs 2 of its 3 key shares/s,
   )
   const key = listStorageKeys(snapshot).find((each) => /^logical\/.*\/a$/.test(each)) ?? ''
-  const damaged = await testAs('sealed', damageEntry(snapshot, key), server)
+  const damaged = await testAs('sealed-damaged', damageEntry(snapshot, key), server)
   expect(damaged.result).toContain('kv/: the secret a cannot be decrypted')
 })
