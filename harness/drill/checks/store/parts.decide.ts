@@ -34,7 +34,7 @@ export type StoreItems = Record<(typeof STORE_PARTS)[number], Items>
 /** The keys outside of mounts that a server writes by itself. */
 const BY_SERVER = new RegExp(
   `^(${[
-    // Its cluster, leader and releases. The API shows the peers and autopilot's settings.
+    // The server's cluster, leader and releases. The API shows the peers and autopilot's settings.
     'core/(cluster|leader|raft|versions|upgrade)/',
     'core/(lock|initialize-lock|seal-initialization-flag|migration|index-header-hmac-key|wrapping/jwtkey)$',
     // The keyring counts its uses, and the seal encrypts these keys again at a start.
