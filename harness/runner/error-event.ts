@@ -2,7 +2,7 @@ import { getErrorReason, isBug } from '../lib/error-message.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { RequestFailed } from '../lib/http.ts'
 import { HopelessWait, TimedOut, WaitTimeoutError } from '../lib/until.ts'
-import { StepFailed } from '../runbook/operator.ts'
+import { StepFailed } from '../runbook/step-failed.ts'
 import { ExecTimeoutError, isDockerError } from '../sandbox/engine/containers.ts'
 import type { Blame, EventOf } from '../verdict/record/record.ts'
 

@@ -1,7 +1,7 @@
 import { listStored } from '../../cluster/backup-store.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { refuseSnapshots } from '../../cluster/refuse-snapshots.ts'
-import { StepFailed } from '../../runbook/operator.ts'
+import { StepFailed } from '../../runbook/step-failed.ts'
 import type { BadNight } from './bad-night.decide.ts'
 import { deleteJobs } from './delete-jobs.ts'
 import { createFileReader } from './read-backups.ts'

@@ -1,7 +1,7 @@
 import { listStored } from '../../cluster/backup-store.ts'
 import { hasSnapshotSize } from '../../cluster/backups.ts'
 import { moveCalendar } from '../../cluster/calendar.ts'
-import { StepFailed } from '../../runbook/operator.ts'
+import { StepFailed } from '../../runbook/step-failed.ts'
 import type { EventBody } from '../../verdict/record/record.ts'
 import type { ProcedureRun } from '../checks/postconditions/condition.ts'
 import type { Plan } from '../record/plan.ts'

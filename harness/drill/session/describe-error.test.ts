@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { VaultError } from '../../cluster/vault/api.ts'
-import { StepFailed } from '../../runbook/operator.ts'
 import type { Procedure, ProcedureStep } from '../../runbook/procedure.ts'
+import { StepFailed } from '../../runbook/step-failed.ts'
 import { describeDrillError } from './describe-error.ts'
 
 const PAGE = join(import.meta.dirname, '../../../examples/runbook/unlock-role.md')

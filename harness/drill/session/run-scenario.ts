@@ -7,7 +7,8 @@ import { settleAll } from '../../lib/all-or-none.ts'
 import { getErrorMessage } from '../../lib/error-message.ts'
 import { formatMs, hours, seconds } from '../../lib/time.ts'
 import { announceLongWaits, TimedOut } from '../../lib/until.ts'
-import { type ProcedureOptions, StepFailed } from '../../runbook/operator.ts'
+import type { ProcedureOptions } from '../../runbook/operator.ts'
+import { StepFailed } from '../../runbook/step-failed.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import {
   type RecordOptions,
