@@ -172,6 +172,7 @@ describe('after a restore', async () => {
       'a report and a list of signers',
       { files: { ...files, 'reports/a.html': '', allowed_signers: '' } },
     ],
+    ['a README', { files: { ...files, 'README.md': '', LICENSE: '' } }],
     ['a corrective action', { files: { ...files, 'corrective-actions.yaml': '' } }],
     ['an allowed refusal', { runbook: { ...runbook, 'may-be-refused': ['CreateAlias *'] } }],
     ['an allowed failure', { runbook: { ...runbook, 'may-fail': { './other.sh': [1] } } }],
@@ -225,6 +226,15 @@ describe('after a restore', async () => {
     ['RPO', /^not met: RPO missed: 3 h/, { backups: { every: '3h' } }],
   ])("the %s is judged by today's limit and backup interval: %s", async (key, says, change) => {
     expect((await audit(drills, { ...team, ...change }))[key]).toMatch(says)
+  })
+
+  test('a README counts if it is the page of the procedure', async () => {
+    const withPage = (prose: string) => ({
+      runbook: { ...runbook, procedures: { 'restore-cluster': 'README.md#Restore' } },
+      files: { ...files, 'README.md': files['DR.md'].replace('\n', `\n\n${prose}\n`) },
+    })
+    const drills = [await drill('restore', '08-18', withPage('Call Ada.'))]
+    expect((await audit(drills, withPage('Call nobody.'))).RTO).toContain('README.md has changed')
   })
 
   test('with the built-in procedures, the configuration counts by its meaning', async () => {

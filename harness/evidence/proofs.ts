@@ -8,7 +8,7 @@ import { describeBesideLimit } from '../verdict/judge/beside-limit.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import { exceeds } from '../verdict/judge/judgement.ts'
 import { getPlannedId, type Objective } from '../verdict/record/objectives.ts'
-import { OWN_SETTINGS, type Setup } from '../verdict/record/plan.ts'
+import { isNotice, OWN_SETTINGS, type Setup } from '../verdict/record/plan.ts'
 import type { Disaster } from '../verdict/record/verdict.ts'
 
 /** Lists the runs of one kind that are possible in a project. */
@@ -99,6 +99,7 @@ function compareSetups(tested: Setup, { setup, objectives }: Proof) {
   const hasApplications = objectives.some(({ kind }) => kind === 'application')
   const changed = [...new Set([...tested, ...setup].map(({ part }) => part))]
     .filter((part) => !part.startsWith('application ') || (hasApplications && getPart(setup, part)))
+    .filter((part) => !isNotice(part) || getPart(setup, part))
     .filter((part) => getPart(tested, part) !== getPart(setup, part))
   // Only the list of files has no bound.
   const omitted = changed.filter(isGivenFile).slice(3)

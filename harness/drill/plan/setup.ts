@@ -28,7 +28,7 @@ import { resolveRunbook } from '../../runbook/user-runbook.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
 import { type ClusterOptions, DEFAULT_KEY_SHARES } from '../../spec/cluster-options.ts'
 import type { Application } from '../../verdict/record/applications.ts'
-import type { Setup } from '../../verdict/record/plan.ts'
+import { isNotice, type Setup } from '../../verdict/record/plan.ts'
 import { BUILT_IN_SCRIPTS } from '../load/k6.ts'
 import { hashScript } from '../load/script-files.ts'
 import type { Scenario } from '../scenario/scenario.ts'
@@ -161,7 +161,9 @@ function describeProcedure(name: string, project: Project, options: FindOptions)
     const { parts, listNamed } = describeFolder(procedure.folders.root, project, procedure.secrets)
     const variables = Object.values({ ...procedure.shell?.environment, ...options.values })
     const blocks = procedure.steps.flatMap((step) => step.blocks)
-    files = parts
+    files = parts.filter(
+      (each) => !isNotice(each.part) || each.part === `file ${basename(procedure.path)}`,
+    )
     return [
       reduceProcedure(procedure),
       project.runbook['side-effects']?.[basename(name)],
@@ -171,6 +173,7 @@ function describeProcedure(name: string, project: Project, options: FindOptions)
         ? Object.keys(project.backups.accept ?? {}).filter((key) => key !== 'stopped-job')
         : []),
       ...(project.site['replaces-hosts'] ? ['replaces-hosts'] : []),
+      ...(project.site['replaces-hosts'] === 'stopped' ? ['stopped'] : []),
       ...listNamed([...procedure.before, ...blocks, ...variables]),
     ]
   })

@@ -74,6 +74,10 @@ export type RunbookPlan = z.infer<typeof RunbookPlan>
 export const Setup = list(z.strictObject({ part: z.string(), value: z.string() }))
 export type Setup = z.infer<typeof Setup>
 
+/** Whether a part of a setup is a file that describes a repository. It counts only as a procedure's page. */
+export const isNotice = (part: string): boolean =>
+  /^file (README|LICENSE|CHANGELOG|CONTRIBUTING|CODEOWNERS)(\.(md|txt|rst))?$/i.test(part)
+
 /** Only a scenario that changes the servers or the data of the project has this part of a setup. */
 export const OWN_SETTINGS = "list of the scenario's own cluster settings"
 
