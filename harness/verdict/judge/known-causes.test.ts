@@ -82,6 +82,7 @@ const INVALID = `${DENIED}\n\t* invalid token`
 const TEMPORARY = 'VAULT_TOKEN=$(jq -r .root_token init.json)'
 const LOGIN = 'vault login $(drill-value root-token)'
 const LIST = 'vault secrets list'
+const CURL = 'curl -s -X POST \\\n  -d @a.snap "$VAULT_ADDR/v1/sys/storage/raft/snapshot-force"'
 const OLD_NAME = 'failed to heartbeat to: peer=vault-2:8201 error=tls: unrecognized name'
 const NOW = { restoredAgoMs: 100, leadsLater: true } as const
 const EARLIER = { restoredAgoMs: 20_000 }
@@ -120,6 +121,8 @@ test.each<[string, Failure]>([
   ['temporary-token', { ...EARLIER, output: INVALID }],
   ['still-loading', { ...NOW, output: SEALED }],
   ['still-loading', { ...NOW, output: INVALID, commands: [`${TEMPORARY} vault status`, LOGIN] }],
+  ['upload-refused', { output: INVALID, commands: [CURL, LOGIN] }],
+  ['data-not-writable', { logged: 'open /opt/vault/data/node-id: permission denied' }],
   ['data-not-writable', { logged: 'open /opt/vault/data/vault.db: permission denied' }],
 ])('%s is the cause of %j, and changes no result', (id, failure) => {
   const { cause, result, reasons } = judgeFailure(failure)
@@ -147,6 +150,9 @@ test.each<[string, Failure]>([
   ],
   ['a typo before the restart', { ...NOW, logged: OLD_NAME, commands: ['cat int.json'] }],
   ['a node with old data', { ...NOW, logged: 'cluster already has state' }],
+  ['an upload that was accepted', { ...EARLIER, commands: [CURL, 'cat int.json'] }],
+  ['an upload that fails itself', { commands: [CURL.replace(/\\\s+/, '')] }],
+  ['a download', { commands: ['curl -o a.snap $VAULT_ADDR/v1/sys/storage/raft/snapshot', LIST] }],
   ['a built-in procedure', { output: KEY_SHARES, origin: 'built-in' }],
 ])('%s has no known cause', (_, failure) => {
   expect(judgeFailure(failure).cause?.known).toBeUndefined()

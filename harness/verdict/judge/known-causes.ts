@@ -19,6 +19,8 @@ type Signs = {
   readonly token: 'temporary' | 'original' | undefined
   /** The last error that the failed step has printed, on one line. Empty if no step has failed. */
   readonly printed: string
+  /** Before the failure, `curl` has sent a snapshot to a server, and has ended with 0. */
+  readonly hasUploaded: boolean
   /** The hosts of the cluster's nodes. */
   readonly nodes: readonly string[]
   /** The step that has restored a snapshot. Unset if nothing was restored. */
@@ -38,6 +40,8 @@ type KnownCause = {
   readonly cause: string
   /** `RESTORE` stands for the step that has restored the snapshot. */
   readonly fix: string
+  /** A server that runs from the start on a new host can be the cause. */
+  readonly isEarlyJoin?: true
 }
 
 /** The leader addresses a new node by the name in a cluster certificate that the snapshot has replaced. */
@@ -46,6 +50,7 @@ const WRONG_KEY = /message authentication failed|does not match expected type/
 const OTHER_KEYS = /could not verify hash file/
 const NO_RECOVERY_KEYS = /recovery_\S+ not applicable to seal type shamir/
 const UPLOAD = /URL: (PUT|POST) \S+\/sys\/storage\/raft\/snapshot/
+const CURL_UPLOAD = /\bcurl\b(?=.* (-d|--data|-T|--upload-file)).*\/sys\/storage\/raft\/snapshot/
 const UNSEAL = /URL: PUT \S+\/sys\/unseal/
 
 /** The first row that applies is the cause. */
@@ -56,6 +61,7 @@ const KNOWN_CAUSES = {
     cause:
       'The restored node must restart before other nodes can join. Until then it uses cluster certificates that the snapshot has replaced',
     fix: 'After RESTORE, wait until the snapshot is loaded, and restart Vault on the restored node. Only then start or join the other nodes',
+    isEarlyJoin: true,
   },
   'late-restart': {
     isShown: ({ logging, loggedSinceRestore }) =>
@@ -63,6 +69,7 @@ const KNOWN_CAUSES = {
     cause:
       'A node began to join before the restored node had restarted. That node has received no data, and cannot join again',
     fix: 'Keep the other nodes stopped and empty until the restored node has restarted after RESTORE',
+    isEarlyJoin: true,
   },
   'init-with-key-shares': {
     isShown: ({ printed }) =>
@@ -145,12 +152,20 @@ const KNOWN_CAUSES = {
     cause: 'The restore command returns before the server has loaded the snapshot',
     fix: 'After RESTORE, repeat a request with a token of the snapshot until it succeeds',
   },
+  'upload-refused': {
+    isShown: ({ hasUploaded, restored }) => hasUploaded && restored === undefined,
+    cause:
+      'No server has accepted the snapshot. curl also ends with 0 after an error response or a redirect',
+    fix: 'Upload with "curl --fail-with-body --location --data-binary @FILE". The option -d damages a binary file',
+  },
   'data-not-writable': {
-    isShown: ({ logging }) => /(vault|raft)\.db: permission denied/.test(logging),
+    isShown: ({ logging }) => /(vault\.db|raft\.db|node-id): permission denied/.test(logging),
     cause: 'The server may not write to its data folder',
     fix: "After you create or copy that folder, give it and its files to the server's user with chown -R",
   },
 } satisfies Record<string, KnownCause>
+
+const STOPPED = 'If your new hosts come with stopped servers, set site.replaces-hosts to stopped'
 
 const ShamirPlan = z.object({ cluster: z.object({ seal: z.literal('shamir') }) })
 
@@ -177,6 +192,9 @@ export function findKnownCause(
     isShamir: ShamirPlan.safeParse(plan).success,
     token: stopped && classifyToken(stopped, steps),
     printed,
+    hasUploaded: listCommands(steps, stopped)
+      .slice(0, stopped && -1)
+      .some((command) => CURL_UPLOAD.test(command)),
     nodes: ofType(events, 'cluster').flatMap(({ nodes }) => nodes),
     restored: restore && (restoring ? nameStep(restoring) : 'the restore'),
     logging: mayNeedNode(failure, findCommand(stopped), printed) ? join(current) : '',
@@ -190,7 +208,13 @@ export function findKnownCause(
   const [id, known] =
     Object.entries<KnownCause>(KNOWN_CAUSES).find(([, { isShown }]) => isShown(signs)) ?? []
   if (id === undefined || known === undefined) return undefined
-  return { id, cause: known.cause, fix: known.fix.replace('RESTORE', () => signs.restored ?? '') }
+  const fix = known.fix.replace('RESTORE', () => signs.restored ?? '')
+  const hasNewHosts = ofType(events, 'provisioned').some(({ at }) => at <= (steps[0]?.from ?? 0))
+  return {
+    id,
+    cause: known.cause,
+    fix: hasNewHosts && known.isEarlyJoin ? `${fix}. ${STOPPED}` : fix,
+  }
 }
 
 /** Returns the command at which a step has failed, or '' after a time limit or without a step. */
@@ -204,20 +228,25 @@ function mayNeedNode(failure: Event, command: string, printed: string): boolean 
   return (
     command === '' ||
     /\b(raft|status|health|unseal|systemctl|wait|timeout)\b/.test(command) ||
-    /Vault is sealed|connection refused/.test(printed)
+    /Vault is sealed|connection refused|local node not active/.test(printed)
   )
+}
+
+/** Lists the command lines of steps. Those of the step that has stopped end with its failed command. */
+function listCommands(steps: Prelude['steps'], stopped: Step | undefined): readonly string[] {
+  const failed = findCommand(stopped)
+  return steps.flatMap((step) => {
+    const lines = (step.executed ?? '').replaceAll(/\s*\\\n\s*/g, ' ').split('\n')
+    if (step !== stopped) return lines
+    return lines.slice(0, lines.findIndex((line) => failed !== '' && line.includes(failed)) + 1)
+  })
 }
 
 /** Tells the token of a failed command from the commands before it. A variable wins over a login. */
 function classifyToken(stopped: Step, steps: Prelude['steps']): Signs['token'] {
   const failed = findCommand(stopped)
-  const own = (stopped.executed ?? '').split('\n')
-  const lines = [
-    ...steps
-      .filter((step) => step !== stopped && step.node === stopped.node)
-      .flatMap(({ executed = '' }) => executed.split('\n')),
-    ...own.slice(0, own.findIndex((line) => failed !== '' && line.includes(failed)) + 1),
-  ]
+  const onItsHost = steps.filter(({ node }) => node === stopped.node)
+  const lines = listCommands(onItsHost, stopped)
   const variable = lines.findLast((line) => /\b(export|unset) (VAULT|BAO)_TOKEN\b/.test(line))
   const source = [
     /\b(VAULT|BAO)_TOKEN=|\blogin\b/.test(failed) ? failed : undefined,
