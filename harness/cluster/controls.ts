@@ -26,8 +26,8 @@ export type Controls = {
     findDiskId(node: string): Promise<string | undefined>
     /** Removes the host and its disks. A cluster that `restartsServers` then creates an empty host. */
     destroy(node: string): Promise<void>
-    /** Replaces the host with one that has empty disks, and starts its server. */
-    provide(node: string): Promise<void>
+    /** Replaces the host with one that has empty disks, and starts its server by default. */
+    provide(node: string, server?: 'stopped'): Promise<void>
   }
   readonly firewall: {
     /**

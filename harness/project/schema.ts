@@ -647,10 +647,10 @@ export const ProjectFile = z.strictObject({
           'The variables that a login on a node has, as in `/etc/environment`. Default: `VAULT_ADDR` for that node, and `VAULT_CACERT`.',
         ),
       'replaces-hosts': z
-        .boolean()
+        .union([z.boolean(), z.literal('stopped')])
         .optional()
         .describe(
-          'Whether lost hosts are replaced automatically, as in an Auto Scaling group. A new host has empty disks and a running server, so your procedures need not provision it.',
+          'Whether lost hosts are replaced automatically, as in an Auto Scaling group. A new host has empty disks, so your procedures need not provision it. With `true`, its server runs. With `stopped`, a step must start it.',
         ),
       'provisioning-time': Duration.optional().describe(
         'How long it takes to provision a new host. It is added to the RTO, because a container takes only seconds.',

@@ -44,7 +44,7 @@ export async function openOperator(
     present: builtIn,
     findLeader: () => cluster.waitForLeader(),
     awaitElection: (withinMs) => awaitElection(cluster, withinMs),
-    replaceLostHosts: () => replaceLostHosts(cluster, events),
+    replaceLostHosts: (server) => replaceLostHosts(cluster, events, server),
   })
   if (runbook?.setup && (isNew || (await shell.has(UNFINISHED_SETUP)))) {
     cluster.isReusable = false

@@ -66,17 +66,22 @@ export async function addServiceUser({ names }: Cluster, shell: Shell, runbook: 
 }
 
 /**
- * Provisions an empty host for each lost one, as an Auto Scaling group does, and waits until its
- * server responds. Returns whether any host was lost.
+ * Provisions an empty host for each lost one, as an Auto Scaling group does. Unless its server
+ * stays stopped, waits until it responds. Returns whether any host was lost.
  */
-export async function replaceLostHosts(cluster: Cluster, events: EventLog): Promise<boolean> {
+export async function replaceLostHosts(
+  cluster: Cluster,
+  events: EventLog,
+  server?: 'stopped',
+): Promise<boolean> {
   if (cluster.restartsServers) return false
   const machine = cluster.machine
   const exists = await Promise.all(cluster.nodes.map(machine.exists))
   const nodes = cluster.nodes.filter((_, i) => !exists[i])
   if (nodes.length === 0) return false
-  await Promise.all(nodes.map(machine.provide))
+  await Promise.all(nodes.map((node) => machine.provide(node, server)))
   events.add({ type: 'provisioned', nodes })
+  if (server === 'stopped') return true
   const ask = () =>
     Promise.all(nodes.map((node) => cluster.vault(node).call('GET', 'sys/seal-status')))
   await until('the servers of the new hosts respond', ask, { withinMs: 60_000 })

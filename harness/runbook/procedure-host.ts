@@ -28,7 +28,7 @@ type Setting = {
   readonly findLeader?: () => Promise<string>
   readonly awaitElection?: (withinMs: number) => Promise<void>
   /** Provisions an empty host for each lost one, and returns whether any was lost. */
-  readonly replaceLostHosts?: () => Promise<boolean>
+  readonly replaceLostHosts?: (server?: 'stopped') => Promise<boolean>
 }
 
 type ShellPlace = {

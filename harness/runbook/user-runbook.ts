@@ -40,7 +40,7 @@ export type UserRunbook = Pick<RunbookPlan, 'project' | 'folder' | 'procedures'>
   readonly tools: readonly string[]
   /** `runbook.setup`, as a program. */
   readonly setup: UserProcedure | undefined
-  readonly replacesHosts: boolean
+  readonly replacesHosts: boolean | 'stopped'
   readonly citeKey: Project['citeKey']
   /** Why the page of a procedure cannot be read, by its name. See {@link resolveFaultyRunbook}. */
   readonly mistakes: ReadonlyMap<string, string>

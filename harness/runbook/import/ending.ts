@@ -17,7 +17,7 @@ export function askForEnding(
   const { name, source, runbook, operator } = context
   if (!mayEndWithFewer(name) || source.endsWith) return []
   // Kubernetes and an Auto Scaling group bring back lost servers, which may join by themselves.
-  if (runbook.replacesHosts || !hasLogins(operator)) return []
+  if (runbook.replacesHosts === true || !hasLogins(operator)) return []
   const has = (pattern: RegExp) => (step: ProcedureStep) => pattern.test(step.blocks.join('\n'))
   const removal = steps.find(has(/peers\.json|remove-peer/))
   const adds = [ACTIONS.join.command, /\bdrill-action join\b|\b(terraform|tofu) /]

@@ -281,7 +281,7 @@ export function findMissingHosts(
     runbook.substitutions,
   )
   if (PROVISIONS.test(executed)) return findStepsOnLostHosts(procedure, context)
-  const says = `hosts are lost before ${name}, and no step provisions new ones. Do they come back by themselves, with empty disks? If not, give a step "commands: terraform apply -auto-approve"`
+  const says = `hosts are lost before ${name}, and no step provisions new ones. Do they come back by themselves, with empty disks? Answer "stopped" if their servers do not start by themselves. If they do not come back, give a step "commands: terraform apply -auto-approve"`
   return requireEntry(procedure.steps[0]?.line ?? 1, says, ['site', 'replaces-hosts'], true)
 }
 

@@ -249,9 +249,9 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
   }
 
   /** Replaces a node with a new server that has empty disks. */
-  async provideNode(node: string): Promise<void> {
+  async provideNode(node: string, server?: 'stopped'): Promise<void> {
     await this.destroyNode(node)
-    await this.createNode(node)
+    await (server === 'stopped' ? this.#createServer(node) : this.createNode(node))
   }
 
   /**
@@ -259,6 +259,11 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
    * @param options those of its configuration
    */
   async createNode(node: string, options = this.data.options): Promise<void> {
+    await this.#createServer(node, options)
+    await this.server(node).start()
+  }
+
+  async #createServer(node: string, options = this.data.options): Promise<void> {
     const syntheticBytes = options.synthetic ? estimateNodeDiskBytes(options.synthetic) : 0
     const sizes: Record<string, number | undefined> = {
       data: options.dataMiB && options.dataMiB + Math.ceil(syntheticBytes / 2 ** 20),
@@ -275,7 +280,6 @@ export abstract class DockerStack extends SandboxStack<DockerClusterData> {
     if (this.#installed.has(node)) this.#installed.set(node, undefined)
     await this.#holdDisks(node)
     await this.create(node, await this.#buildServerSpec(node, options))
-    await this.server(node).start()
   }
 
   /** Writes the project's configuration to a node that was created with other options. */

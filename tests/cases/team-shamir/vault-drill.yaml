@@ -18,7 +18,7 @@ site:
   node-ids: [vault-1, vault-2, vault-3]
   paths:
     audit: /var/log/vault/audit.log
-  replaces-hosts: true
+  replaces-hosts: stopped
 runbook:
   setup: |
     echo test-value | ./setup.sh

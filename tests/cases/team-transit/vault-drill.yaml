@@ -11,7 +11,7 @@ server:
   seal: transit
   config: openbao.hcl
 site:
-  replaces-hosts: true
+  replaces-hosts: stopped
   hosts: [bao1.rc.northmoor.example, bao2.rc.northmoor.example, bao3.rc.northmoor.example]
   unit: openbao
 runbook:
