@@ -225,6 +225,7 @@ export type LoggedToken = {
   readonly policies?: readonly string[]
   readonly token_ttl?: number
   readonly token_issue_time?: string
+  readonly metadata?: { readonly role_name?: string }
 }
 
 /** The initialization hook with which LocalStack logs requests. */

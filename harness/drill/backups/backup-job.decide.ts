@@ -5,6 +5,7 @@ import { count } from '../../lib/count.ts'
 import { formatMs, seconds } from '../../lib/time.ts'
 import type { EventBody } from '../../verdict/record/record.ts'
 import { isRoot } from '../checks/postconditions/requests.decide.ts'
+import { findJobToken, hasRenewed } from './job-credentials.decide.ts'
 
 type Job = {
   readonly requests: readonly LoggedRequest[]
@@ -16,17 +17,16 @@ type Job = {
 }
 
 /** Returns the event that describes the job's token, and the place of its snapshot. */
-export function describeJob({ requests, begunMs, stored, nodes }: Job): EventBody {
-  const token = requests.findLast(({ name }) => name === 'read sys/storage/raft/snapshot')?.caller
+export function describeJob({
+  requests,
+  begunMs,
+  stored,
+  nodes,
+}: Job): Extract<EventBody, { type: 'backup-job' }> {
+  const token = findJobToken(requests)
   // The log has whole seconds. A token that the job gets by a login is new at each run.
   const isKept = Date.parse(token?.token_issue_time ?? '') < begunMs - seconds(1)
-  // An application may renew its own token while the job runs.
-  const isRenewed = requests.some(
-    ({ name, error, caller }) =>
-      /auth\/token\/renew/.test(name) &&
-      !error &&
-      (!name.endsWith('-self') || caller?.accessor === token?.accessor),
-  )
+  const isRenewed = hasRenewed(requests)
   const isOnNode = (name: string) => nodes.some((node) => name.startsWith(`${node}:`))
   return {
     type: 'backup-job',

@@ -1,4 +1,4 @@
-import { getBucket, listStored } from '../../cluster/backup-store.ts'
+import { getBucket, listStored, type StoredFile } from '../../cluster/backup-store.ts'
 import { mayBeSnapshot } from '../../cluster/backups.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { hours, minutes } from '../../lib/time.ts'
@@ -12,6 +12,7 @@ import { type AgedBackup, checkRetention, describeJob } from './backup-job.decid
 import { checkBadNight } from './bad-night.decide.ts'
 import { type RunJob, runBadNight } from './bad-night.ts'
 import { tryLaterDays } from './file-names.ts'
+import { readCredentials } from './job-credentials.ts'
 
 /** How much longer than usual a job may keep trying, before it is stopped. */
 const RETRIES_MS = minutes(1)
@@ -59,7 +60,15 @@ export class BackupJob {
   async runAgain({ cluster }: ProcedureRun, work: () => Promise<void>): Promise<void> {
     const firstSeconds = Math.floor(this.#firstMs / 1000)
     const own = (await listStored(cluster)).filter(({ atSeconds }) => atSeconds >= firstSeconds)
-    await work()
+    try {
+      await work()
+    } finally {
+      await this.#excuseChanges(cluster, own)
+    }
+  }
+
+  /** Excuses what the job, or the drill's backdating, has done to the job's own files. */
+  async #excuseChanges(cluster: Cluster, own: readonly StoredFile[]): Promise<void> {
     const after = new Map((await listStored(cluster)).map((file) => [file.path, file.atSeconds]))
     const toRule = (path: string): ChangeRule =>
       `${after.has(path) ? 'changes' : 'removes'} backups ${getBucket(cluster)}/${path}`
@@ -98,6 +107,15 @@ export class BackupJob {
     const stored = (await listStored(cluster))
       .filter((file) => mayBeSnapshot(file) && file.atSeconds >= Math.floor(begunMs / 1000))
       .map(({ name }) => name)
-    events.add(describeJob({ requests, begunMs, stored, nodes: cluster.nodes }))
+    const { everyMs = hours(24) } = this.#backups ?? {}
+    const credentials = await readCredentials(cluster, {
+      requests,
+      firstMs: this.#firstMs,
+      everyMs,
+    })
+    events.add({
+      ...describeJob({ requests, begunMs, stored, nodes: cluster.nodes }),
+      ...credentials,
+    })
   }
 }

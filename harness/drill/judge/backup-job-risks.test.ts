@@ -32,6 +32,12 @@ test.each([
     { tokenTtlMs: hours(1), isRenewed: true },
     'before the next backup',
   ],
+  [
+    'renews a token that is not periodic',
+    { tokenTtlMs: hours(24), isRenewed: true, hasMaxTtl: true },
+    'maximum TTL',
+  ],
+  ['has a secret ID with a TTL', { secretIdTtlMs: hours(24) }, 'secret ID of the backup job'],
   ['stores only on a node', { isOnlyOnNodes: true }, 'only on a Vault node'],
 ])('a job that %s fails, and passes with the entry of the advice', (_, facts, because) => {
   const verdict = judge(facts)

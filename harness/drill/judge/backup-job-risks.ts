@@ -4,6 +4,7 @@ import type { Explained } from '../../lib/sentence.ts'
 import { formatMs, minutes } from '../../lib/time.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import { ofType } from '../../verdict/record/find-events.ts'
+import type { EventOf } from '../../verdict/record/record.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
 import type { DrillRecord } from '../record/plan.ts'
 
@@ -38,31 +39,23 @@ const MISSED = {
 function findRisks({ plan, events }: DrillRecord): readonly Risk[] {
   // The first run of a job may log in, and keep that token for the later ones.
   const job = ofType(events, 'backup-job').at(-1)
-  const { tokenTtlMs: ttlMs, isRenewed, isOnlyOnNodes } = job ?? {}
-  const everyMs = minutes(plan.cluster.names?.backupEveryMinutes ?? 0)
+  if (job === undefined) return []
   const risks: Risk[] = []
-  if (ttlMs !== undefined && (!isRenewed || ttlMs <= everyMs)) {
-    const [problem, cure] = isRenewed
-      ? [
-          'before the next backup renews it',
-          'Give the token a period that is longer than backups.every',
-        ]
-      : [
-          'and the job does not renew it',
-          'Let the job run "vault token renew", or log in at each run',
-        ]
+  const expiry = findExpiry(job, minutes(plan.cluster.names?.backupEveryMinutes ?? 0))
+  if (expiry !== undefined) {
+    const { noun = 'token', when, problem, cure } = expiry
     risks.push({
       id: 'token-expires',
       label: 'Token of the backup job',
-      measured: `expires in ${formatMs(ttlMs)}`,
-      because: `the token of the backup job expires in ${formatMs(ttlMs)}, ${problem}`,
+      measured: `expires ${when}`,
+      because: `the ${noun} of the backup job expires ${when}, ${problem}`,
       explanation: [
         cure,
-        advise('something else renews the token', 'token-expires: Vault Agent renews it'),
+        advise(`something else renews the ${noun}`, 'token-expires: Vault Agent renews it'),
       ],
     })
   }
-  if (isOnlyOnNodes) {
+  if (job.isOnlyOnNodes) {
     risks.push({
       id: 'only-on-node',
       label: 'Place of the backup',
@@ -76,6 +69,34 @@ function findRisks({ plan, events }: DrillRecord): readonly Risk[] {
     })
   }
   return risks
+}
+
+type Expiry = { noun?: string; when: string; problem: string; cure: string }
+
+/** Says why the job's credentials stop working, if they do. */
+function findExpiry(job: EventOf<'backup-job'>, everyMs: number): Expiry | undefined {
+  const { tokenTtlMs, secretIdTtlMs, isRenewed, hasMaxTtl } = job
+  if (secretIdTtlMs !== undefined) {
+    return {
+      noun: 'secret ID',
+      when: `in ${formatMs(secretIdTtlMs)}`,
+      problem: 'and the job does not replace it',
+      cure: "Set the role's secret_id_ttl and secret_id_num_uses to 0, or let the job store a new secret ID at each run",
+    }
+  }
+  if (tokenTtlMs === undefined) return undefined
+  const when = `in ${formatMs(tokenTtlMs)}`
+  if (!isRenewed) {
+    const cure = 'Let the job run "vault token renew", or log in at each run'
+    return { when, problem: 'and the job does not renew it', cure }
+  }
+  if (tokenTtlMs <= everyMs) {
+    const cure = 'Give the token a period that is longer than backups.every'
+    return { when, problem: 'before the next backup renews it', cure }
+  }
+  if (!hasMaxTtl) return undefined
+  const cure = 'Create the token with -period, and without -explicit-max-ttl'
+  return { when: 'at its maximum TTL', problem: 'although the job renews it', cure }
 }
 
 const advise = (condition: string, entry: string): string =>

@@ -390,11 +390,16 @@ export const CommonEvent = z.discriminatedUnion('type', [
   event('losses', { from: Ms, ...Losses.shape }),
   /** The backups that were saved before `from` count as `byMs` older: a drill waits for no schedule. */
   event('backups-aged', { from: Ms, byMs: Ms }),
-  /** The user's backup job has run. `tokenTtlMs` is set for a token that it keeps between runs. */
+  /**
+   * The user's backup job has run. `tokenTtlMs` is set for a token that it keeps between runs, and
+   * `secretIdTtlMs` for a secret ID that runs out, by its TTL or its number of uses.
+   */
   event('backup-job', {
     hasRootToken: z.boolean(),
     tokenTtlMs: Ms.optional(),
     isRenewed: z.boolean().optional(),
+    hasMaxTtl: z.boolean().optional(),
+    secretIdTtlMs: Ms.optional(),
     isOnlyOnNodes: z.boolean(),
   }),
   /** A fault has destroyed these Kubernetes claims, which held backups. */

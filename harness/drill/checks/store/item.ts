@@ -21,6 +21,8 @@ export type About = {
   readonly isFree?: boolean
   /** For a token, a lease or a backup, the Unix time of its creation, in milliseconds. */
   readonly issuedAt?: number
+  /** For a token, its policies, and whether it ends in spite of its renewals. */
+  readonly token?: { readonly policies: readonly string[]; readonly hasMaxTtl: boolean }
   /** From this Unix time on, in milliseconds, the server may remove the item by itself. */
   readonly expiresAt?: number | undefined
 }

@@ -19,7 +19,11 @@ type Lease = {
   readonly path: string
   readonly issue_time: string
   readonly expire_time: string
-  readonly auth?: object | null
+  readonly auth?: {
+    readonly policies?: readonly string[] | null
+    readonly period?: number
+    readonly explicit_max_ttl?: number
+  } | null
 }
 
 /** Returns the leases, which include one for each token, and the root tokens that never expire. */
@@ -56,6 +60,12 @@ export function readLeases(store: Store) {
       issuedAt: Date.parse(lease.issue_time),
       expiresAt,
       isFree: true,
+      ...(lease.auth && {
+        token: {
+          policies: lease.auth.policies ?? [],
+          hasMaxTtl: !lease.auth.period || Boolean(lease.auth.explicit_max_ttl),
+        },
+      }),
     })
   }
   const rootTokens: Items = {}
