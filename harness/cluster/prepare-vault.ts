@@ -8,15 +8,17 @@ import { hasFeature, products } from './vault/products.ts'
 
 /**
  * Enables audit devices, mounts `secret/`, writes policies, and seeds the drill's own mounts, and a
- * namespace if the release supports namespaces. Returns the clients' token.
+ * namespace if the release supports namespaces. Returns the drill's own tokens.
  * @param audit the audit devices: name → file on each node
  */
 export async function prepareVault(
-  root: VaultApi,
+  initial: VaultApi,
   { product, version, options }: ClusterData,
   audit: Readonly<Record<string, string>>,
   signal: AbortSignal | undefined,
-): Promise<Secret> {
+): Promise<Pick<ClusterData, 'harnessToken' | 'clientsToken'>> {
+  const harnessToken = await createOrphan(initial, { display_name: 'vault-drill' }, signal)
+  const root = initial.withToken(harnessToken)
   const verbs = root.verbs({ withinMs: 10_000, signal })
   if (products[product].auditBy === 'api') {
     for (const [name, file] of Object.entries(audit)) {
@@ -36,12 +38,18 @@ export async function prepareVault(
   for (const [name, policy] of Object.entries(options.policies ?? {})) {
     await verbs.addPolicy({ name, policy })
   }
-  const { auth } = await verbs.tokenCreate({
-    policies: ['drill-clients'],
-    ttl: '72h',
-    no_default_policy: true,
-    no_parent: true,
-  } as never)
+  const ofClients = { policies: ['drill-clients'], ttl: '72h', no_default_policy: true }
+  return { harnessToken, clientsToken: await createOrphan(root, ofClients, signal) }
+}
+
+/** Creates a token that outlives its creator. Without `policies`, it has those of its creator. */
+async function createOrphan(
+  api: VaultApi,
+  settings: object,
+  signal: AbortSignal | undefined,
+): Promise<Secret> {
+  const verbs = api.verbs({ withinMs: 10_000, signal })
+  const { auth } = await verbs.tokenCreate({ ...settings, no_parent: true } as never)
   return new Secret(auth.client_token)
 }
 

@@ -50,8 +50,8 @@ export abstract class SandboxStack<Data extends StackData = StackData> extends C
     super()
     this.docker = docker
     this.data = data
-    const { rootToken, clientsToken, keys, transit } = data
-    this.secrets = [rootToken, clientsToken, ...keys]
+    const { rootToken, harnessToken, clientsToken, keys, transit } = data
+    this.secrets = [rootToken, harnessToken, clientsToken, ...keys]
     if (transit) {
       this.secrets.push(transit.rootToken, transit.token, transit.issuerToken, ...transit.keys)
     }
@@ -93,7 +93,8 @@ export abstract class SandboxStack<Data extends StackData = StackData> extends C
 /** Builds a stack's data before anything starts. Addresses, tokens and keys are still empty. */
 export function buildStackData(options: SandboxOptions): StackData {
   const { run, product, version, cluster, images } = options
-  const unknown = { awsUrl: '', rootToken: new Secret(''), keys: [], clientsToken: new Secret('') }
+  const none = new Secret('')
+  const unknown = { awsUrl: '', rootToken: none, harnessToken: none, clientsToken: none, keys: [] }
   return { run, product, version, options: cluster, images, network: `drill-${run}`, ...unknown }
 }
 

@@ -112,7 +112,7 @@ const listFurtherAges = ({ origin, cluster, backups }: BackupRun, everyMs: numbe
 /** Stores a backup as runbook/jobs/backup does, which would take 15 s. */
 async function storeSnapshot(cluster: Cluster): Promise<void> {
   const { http } = cluster.vault(await cluster.waitForLeader())
-  const { body: Body } = await requestSnapshot(http, cluster.data.rootToken)
+  const { body: Body } = await requestSnapshot(http, cluster.data.harnessToken)
   const time = new Date(cluster.now()).toISOString().replace(/[-:]|\..*/g, '')
   const Key = `${cluster.names.backupPrefix ?? ''}vault-snapshot-${time.replace('T', '-')}.snap`
   const Metadata = { sha256: hash('sha256', Body) }

@@ -38,7 +38,7 @@ export function checkBadNight({ begunMs, ending, refusals, before, after }: BadN
   const invalid = written.find((file) => file.backup === undefined && kinds.has(nameKind(file)))
   const lost = listLost(earlier, after)
   const problems = [
-    ending === 'success' && refusals > 0 && 'it ended without an error',
+    ending === 'success' && refusals !== 0 && 'it ended without an error',
     lost[0] &&
       `it destroyed ${count(lost.length, 'earlier backup')}, such as ${lost[0].name}, although it had no new one`,
     invalid && `it stored ${invalid.name}, which is ${invalid.is}`,

@@ -63,7 +63,7 @@ export type Cluster = {
    */
   readonly waitUntilHealthy: Internal['waitUntilHealthy']
   /**
-   * Returns the HTTP API of one node, with the root token.
+   * Returns the HTTP API of one node, with a root token of its own.
    * @example await drill.cluster.vault('vault-2').call('GET', 'sys/seal-status')
    */
   vault(node: string): Pick<ReturnType<Internal['vault']>, 'call' | 'withToken'>

@@ -40,6 +40,8 @@ export class Backups {
     if (procedure.origin === 'built-in') {
       return this.#needsHistory() ? backUpWithHistory(run, perform) : perform()
     }
+    // A standby cannot save a snapshot, and no job is expected to survive the seconds of a failover.
+    await procedure.cluster.waitForRouting(signal)
     const job = this.#job
     const observe = () => job.observe(procedure, perform)
     if (isFirst) {

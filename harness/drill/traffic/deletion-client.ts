@@ -225,11 +225,11 @@ export class DeletionClient {
     return id
   }
 
-  /** The token of the clients may use only `secret/`, so other mounts need the root token. */
+  /** The token of the clients may use only `secret/`, so other mounts need a root token. */
   async #locate(path: string) {
     const located = await locateSecret(this.#cluster, path)
-    const { clientsToken, rootToken } = this.#cluster.data
-    const token = located?.mount === SECRET_MOUNT ? clientsToken : rootToken
+    const { clientsToken, harnessToken } = this.#cluster.data
+    const token = located?.mount === SECRET_MOUNT ? clientsToken : harnessToken
     return located && { ...located, api: this.#cluster.vault('balancer').withToken(token) }
   }
 }

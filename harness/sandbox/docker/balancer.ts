@@ -9,10 +9,17 @@ export const BALANCER_CERTIFICATE = '/etc/haproxy/tls.pem'
 const BALANCER_STATES = '/etc/haproxy/servers.state'
 const BALANCER_STATS_PORT = 9999
 
-/** Does what `systemctl reload haproxy` does on a host with a server state file. */
-export const RELOAD_BALANCER = `exec 3<> /dev/tcp/127.0.0.1/${BALANCER_STATS_PORT}
+/** A Bash script that prints HAProxy's state of each server. */
+export const SHOW_SERVERS = `exec 3<> /dev/tcp/127.0.0.1/${BALANCER_STATS_PORT}
 echo 'show servers state' >&3
-cat <&3 > ${BALANCER_STATES}
+cat <&3`
+
+/** Lists the nodes that get traffic, from the output of {@link SHOW_SERVERS}. */
+export const listRoutes = (states: string): readonly string[] =>
+  states.match(/(?<=^\d+ leader \d+ )\S+(?= \S+ 2 )/gm) ?? []
+
+/** Does what `systemctl reload haproxy` does on a host with a server state file. */
+export const RELOAD_BALANCER = `${SHOW_SERVERS} > ${BALANCER_STATES}
 kill -USR2 1`
 
 /**

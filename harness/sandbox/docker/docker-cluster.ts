@@ -11,10 +11,13 @@ import { listRegions, nameRegion, REGIONS, SECOND_REGION } from '../../cluster/r
 import { readHcl } from '../../lib/hcl.ts'
 import { Secret } from '../../lib/secret.ts'
 import { seconds } from '../../lib/time.ts'
+import { ignoreTimeout, NotYet, until } from '../../lib/until.ts'
 import { formatPublicAddress } from '../../project/network.ts'
 import { findSettingValue } from '../../project/user-config.ts'
+import { DEFAULT_HEALTH_CHECK } from '../../spec/cluster-options.ts'
 import { ignore } from '../engine/containers.ts'
 import { FEATURES } from '../try-engine.ts'
+import { listRoutes, SHOW_SERVERS } from './balancer.ts'
 import { connectDatabase } from './database.ts'
 import { findServingRegion, serveZone } from './dns.ts'
 import { buildDockerAwsLink, buildShaping } from './link-faults.ts'
@@ -65,6 +68,21 @@ export class DockerCluster extends DockerStack {
 
   get secondRegion(): DockerCluster {
     return new DockerCluster(this.docker, this.data, SECOND_REGION)
+  }
+
+  override async waitForRouting(signal: AbortSignal): Promise<void> {
+    const { standbys, intervalMs, fall } = this.data.options.healthCheck ?? DEFAULT_HEALTH_CHECK
+    if (standbys || !(await this.balancer.state())?.running) return
+    const routesToLeader = async () => {
+      const { output } = await this.balancer.exec(['bash', '-c', SHOW_SERVERS], {
+        withinMs: 10_000,
+      })
+      const healths = await this.healths()
+      const standby = listRoutes(output).find((node) => healths.get(node) === 'standby')
+      if (standby !== undefined) throw new NotYet(`${standby} still gets traffic`)
+    }
+    const wait = { withinMs: (fall + 2) * intervalMs, everyMs: 200, signal }
+    await until('only the leader gets traffic', routesToLeader, wait).catch(ignoreTimeout)
   }
 
   /** Removes all shells and the backups, and lets another node than the first lead. */
@@ -149,7 +167,7 @@ const buildMachine = (cluster: DockerStack): Controls['machine'] => ({
   // The container's ID identifies the disk, because both are created and removed together.
   findDiskId: async (node) => (await cluster.server(node).raw.inspect().catch(ignore(404)))?.Id,
   destroy: (node) => cluster.destroyNode(node),
-  provide: (node) => cluster.provideNode(node),
+  provide: (node, server) => cluster.provideNode(node, server),
 })
 
 async function readSealToken({ server, paths }: DockerStack, node: string): Promise<Secret> {

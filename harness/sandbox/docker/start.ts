@@ -169,7 +169,7 @@ async function formCluster(
   { name: founder, fast }: Founder,
   startOthers: () => Promise<unknown>,
   signal: AbortSignal | undefined,
-): Promise<Pick<ClusterData, 'rootToken' | 'keys' | 'clientsToken'>> {
+): Promise<Pick<ClusterData, 'rootToken' | 'keys' | 'harnessToken' | 'clientsToken'>> {
   const joiners = cluster.nodes.filter((node) => node !== founder)
   // The handover can freeze only two of four followers, so the next leader must join before the others.
   const late = fast && joiners.length > 2 ? joiners.splice(1) : []
@@ -186,21 +186,21 @@ async function formCluster(
   const root = cluster.vault(founder).withToken(initialized.rootToken)
   const prepared = prepareVault(root, cluster.data, cluster.auditFiles, signal)
   // Fill before the others join, so that they receive the data once and need no restart.
-  const fill = () => {
-    const single = new DockerCluster(cluster.docker, { ...cluster.data, ...initialized })
+  const fill = (tokens: Awaited<typeof prepared>) => {
+    const single = new DockerCluster(cluster.docker, { ...cluster.data, ...initialized, ...tokens })
     return fillFounder(single, founder, signal).finally(() => single.close())
   }
   const filled = cluster.data.options.synthetic && prepared.then(fill)
   const joined = Promise.all([others, filled]).then(() =>
     Promise.all(joiners.map((node) => joinLeader(cluster, node, founder, initialized, signal))),
   )
-  const [clientsToken] = await Promise.all([prepared, joined])
+  const [tokens] = await Promise.all([prepared, joined])
   const joinLate = async (node: string) => {
     await cluster.createNode(node)
     await joinLeader(cluster, node, founder, initialized, signal)
   }
   await Promise.all(late.map(joinLate))
-  return { ...initialized, clientsToken }
+  return { ...initialized, ...tokens }
 }
 
 /** Joins a running, empty node to the leader. Waits until it is a standby that knows the leader. */

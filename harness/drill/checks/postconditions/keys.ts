@@ -96,7 +96,7 @@ async function checkSecondAlias({ data, names }: Cluster, keys: readonly string[
 /** Returns the KMS keys that encrypt the root key in storage. Only a snapshot shows them. */
 async function findSealKeys(cluster: Cluster): Promise<readonly string[]> {
   const { http } = cluster.vault(await cluster.waitForLeader())
-  const { status, snapshot } = await fetchSnapshot(http, cluster.data.rootToken)
+  const { status, snapshot } = await fetchSnapshot(http, cluster.data.harnessToken)
   return decide.parseSealKeys(status, snapshot)
 }
 

@@ -171,12 +171,12 @@ async function formCluster(
   const prepared = prepareVault(root, cluster.data, AUDIT, signal)
   // Requests fail while the audit device is being enabled.
   const promote = () => prepared.then(() => promoteAtFirstTick(root, cluster.nodes.length, signal))
-  const [clientsToken] = await Promise.all([
+  const [tokens] = await Promise.all([
     prepared,
     ...joiners.map(join),
     joiners.length > 0 && !promotesEarly(options) && promote(),
   ])
-  return { ...initialized, clientsToken }
+  return { ...initialized, ...tokens }
 }
 
 const AUTOPILOT = 'sys/storage/raft/autopilot/configuration'
