@@ -165,6 +165,27 @@ test('a broken file in scenarios/ is named, and all others can be listed and run
   expect(run.status).toBe(0)
 })
 
+/** The options for a project whose configuration has this in its listener, and this after it. */
+function configWith(inListener: string, after = ''): readonly string[] {
+  const text = `storage "raft" { path = "/data" }
+listener "tcp" { address = "0.0.0.0:8200" tls_disable = true ${inListener} }
+${after}`
+  return project({ server: { config: fileWith('vault.hcl', text) } })
+}
+
+test.each<[string, () => readonly string[], RegExp]>([
+  [
+    'a redacted version',
+    () => configWith('redact_version = true'),
+    /redact_version = true → left out \(.* hide what the drill reads\)/,
+  ],
+])('the plan for %s says what is true of it', async (_, args, says) => {
+  const line = ['run', 'full-restore', '--dry-run', ...args()]
+  const { stdout, status } = await callDrill(line, { DOCKER_HOST: 'unix:///nowhere' })
+  expect(stdout.replaceAll(/\s+/g, ' ')).toMatch(says)
+  expect(status).toBe(0)
+})
+
 test('--version is that of vault-drill, and --vault-version that of the servers', async () => {
   expect((await drill('--version')).stdout).toMatch(/^\d+\.\d+\.\d+\n$/)
   const { stdout } = await drill('run', '--dry-run', 'out-of-memory', '--vault-version', '1.19.0')

@@ -4,7 +4,7 @@ import { z } from 'zod'
 export const REPLACEMENT_REASONS = {
   address: 'address',
   certificate: 'certificate',
-  clients: "it would reject the drill's clients",
+  clients: "it would reject the drill's clients, or hide what the drill reads",
   compose: 'the drill does not use this key',
   harmless: 'it does not affect a recovery',
   logs: 'the drill reads the log',
