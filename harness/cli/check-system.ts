@@ -31,7 +31,7 @@ import { AS_WRITTEN, readUserText } from '../lib/read-file.ts'
 import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { describeMissingStore, findContradictions, type Project } from '../project/project.ts'
-import { findMentionedSetting, findSettings } from '../project/user-config.ts'
+import { findMentionedSetting, findSettings, listListeners } from '../project/user-config.ts'
 import { addNamedFiles, readIfFile } from '../runbook/files.ts'
 import { resolveFaultyRunbook } from '../runbook/user-runbook.ts'
 import { connectEngine, type Engine } from '../sandbox/engine/engine.ts'
@@ -103,7 +103,12 @@ export async function printWeaknesses(system: System): Promise<void> {
     const scenario = scenarios.get(name)
     return scenario !== undefined && !findSkipReason(name, scenario, lenient)
   })
-  for (const line of formatWeaknesses(testable, on)) print(`${chalk.yellow('warning')} ${line}`)
+  // An agent on the host can scrape a loopback listener, which the drill's Prometheus cannot reach.
+  const hasOpenMetrics = cluster.config && listListeners(cluster.config).some((it) => it.showsMetrics)
+  const shown = testable.filter(
+    ({ remedy }) => !(hasOpenMetrics && remedy?.startsWith('unauthenticated_metrics_access')),
+  )
+  for (const line of formatWeaknesses(shown, on)) print(`${chalk.yellow('warning')} ${line}`)
 }
 
 /** @throws {WrongInput} if `alerts.scenarios` names an unknown scenario or alert */

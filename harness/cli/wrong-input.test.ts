@@ -179,6 +179,16 @@ test.each<[string, () => readonly string[], RegExp]>([
     () => configWith('redact_version = true'),
     /redact_version = true → left out \(.* hide what the drill reads\)/,
   ],
+  ['metrics that need a token', () => configWith(''), /Consider .* unauthenticated_metrics_access/],
+  [
+    'metrics on a loopback listener',
+    () =>
+      configWith(
+        '',
+        'listener "tcp" { address = "127.0.0.1:8100" tls_disable = true telemetry { unauthenticated_metrics_access = true } }',
+      ),
+    /^(?!.*unauthenticated_metrics_access).*Consider .* disable_hostname/,
+  ],
 ])('the plan for %s says what is true of it', async (_, args, says) => {
   const line = ['run', 'full-restore', '--dry-run', ...args()]
   const { stdout, status } = await callDrill(line, { DOCKER_HOST: 'unix:///nowhere' })
