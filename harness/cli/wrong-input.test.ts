@@ -189,6 +189,11 @@ test.each<[string, () => readonly string[], RegExp]>([
       ),
     /^(?!.*unauthenticated_metrics_access).*Consider .* disable_hostname/,
   ],
+  [
+    'OpenBao in the built-in chart',
+    () => ['--on', 'kubernetes', '--product', 'openbao', ...project({})],
+    /built-in chart: the servers were installed/,
+  ],
 ])('the plan for %s says what is true of it', async (_, args, says) => {
   const line = ['run', 'full-restore', '--dry-run', ...args()]
   const { stdout, status } = await callDrill(line, { DOCKER_HOST: 'unix:///nowhere' })

@@ -75,7 +75,7 @@ const BUILT_IN_JOIN =
 const QUICK_KUBERNETES =
   'local Kubernetes: it attaches no volumes, pulls no remote images, and forgets a deleted pod sooner than by default'
 const BUILT_IN_CHART =
-  'built-in chart: Vault was installed with the minimal Helm chart of vault-drill. To test the official chart, set targets.kubernetes.chart'
+  'built-in chart: the servers were installed with the minimal Helm chart of vault-drill. To test the official chart, set targets.kubernetes.chart'
 
 /**
  * Checks the chart's name, from which the names of pods and Services are derived.
