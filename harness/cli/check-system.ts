@@ -88,7 +88,7 @@ export function assumeRelease({
 
 /** Warns of the known weaknesses of the servers' settings, if their scenario applies. */
 export async function printWeaknesses(system: System): Promise<void> {
-  const { cluster, product, version, target } = system
+  const { cluster, product, version, target, overrides } = system
   const servers = { ...cluster, product, version, values: target.getValues?.(cluster) }
   const { scenarios } = await readCatalogue([])
   // Missing telemetry or alert entries make a scenario wait for a correction, and hide no warning.
@@ -104,10 +104,18 @@ export async function printWeaknesses(system: System): Promise<void> {
     return scenario !== undefined && !findSkipReason(name, scenario, lenient)
   })
   // An agent on the host can scrape a loopback listener, which the drill's Prometheus cannot reach.
-  const hasOpenMetrics = cluster.config && listListeners(cluster.config).some((it) => it.showsMetrics)
-  const shown = testable.filter(
-    ({ remedy }) => !(hasOpenMetrics && remedy?.startsWith('unauthenticated_metrics_access')),
-  )
+  const hasOpenMetrics =
+    cluster.config && listListeners(cluster.config).some((it) => it.showsMetrics)
+  const shown = testable
+    .filter(
+      ({ remedy }) => !(hasOpenMetrics && remedy?.startsWith('unauthenticated_metrics_access')),
+    )
+    // A quick run replaces the Raft timing, and its caveats state the value that it uses.
+    .map((each) =>
+      overrides.quick && each.text.startsWith('performance_multiplier')
+        ? { ...each, text: `without --quick, ${each.text}` }
+        : each,
+    )
   for (const line of formatWeaknesses(shown, on)) print(`${chalk.yellow('warning')} ${line}`)
 }
 

@@ -194,6 +194,12 @@ test.each<[string, () => readonly string[], RegExp]>([
     () => ['--on', 'kubernetes', '--product', 'openbao', ...project({})],
     /built-in chart: the servers were installed/,
   ],
+  ['the default Raft timing', () => project({}), /warning performance_multiplier is 5/],
+  [
+    'a quick run',
+    () => ['--quick', ...project({})],
+    /warning without --quick, performance_multiplier is 5.* with performance_multiplier = 1/,
+  ],
 ])('the plan for %s says what is true of it', async (_, args, says) => {
   const line = ['run', 'full-restore', '--dry-run', ...args()]
   const { stdout, status } = await callDrill(line, { DOCKER_HOST: 'unix:///nowhere' })
