@@ -8,6 +8,7 @@ import type { Scenario } from '../drill/scenario/scenario.ts'
 import { align } from '../lib/columns.ts'
 import { readUserText } from '../lib/read-file.ts'
 import { replaceUserText } from '../lib/replace-file.ts'
+import { NO_LINE } from '../lib/step-title.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { PROJECT_FILE } from '../project/file-names.ts'
 import { isExample, loadProject, type Project } from '../project/project.ts'
@@ -134,15 +135,19 @@ const COLORS = {
 /** Prints the classification of each statement, line and inline command, grouped by step. */
 function printLines({ pieces, procedure: { steps } }: FileImport): void {
   const waiting = Map.groupBy(steps, ({ line }) => line)
-  for (const { line, kind, text } of pieces) {
+  const printSteps = (line: number) => {
     for (const step of waiting.get(line)?.splice(0) ?? []) {
       print(chalk.cyan(`Step "${step.title}"${formatStepNote(step)}`))
     }
+  }
+  for (const { line, kind, text } of pieces) {
+    printSteps(line)
     const [first = '', ...more] = text.trim().split('\n')
     const range = more.length === 0 ? `${line}` : `${line}-${line + more.length}`
     const short = first.replace(/^(.{70}).{3,}/, '$1 …')
     print(`${range.padStart(9)}  ${COLORS[kind](kind.padEnd(14))}  ${short}`)
   }
+  printSteps(NO_LINE)
   const kinds = [...Map.groupBy(pieces, ({ kind }) => kind)]
   print(kinds.map(([kind, all]) => `${all.length} ${kind}`).join(', '))
 }

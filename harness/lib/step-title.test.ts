@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { labelStep, nameStep } from './step-title.ts'
+import { labelStep, NO_LINE, nameStep } from './step-title.ts'
 
 test.each([
   ['Confirm', undefined, false, '10. Confirm'],
@@ -24,6 +24,7 @@ test.each([
   [{ ...PAGE, file: 'DR.md', label: '5. Restore' }, 'DR.md:55 "5. Restore"'],
   [{ ...PAGE, file: 'DR.md', label: '5. Restore', node: 'a' }, 'DR.md:55 "5. Restore" on a'],
   [{ ...JOB, file: 'vault-drill.yaml' }, 'backup, vault-drill.yaml:21 "Run backup.sh"'],
+  [{ ...PAGE, file: 'DR.md', label: 'Other work', line: NO_LINE }, 'DR.md "Other work"'],
   // The record of an earlier release.
   [PAGE, 'DR.md:55 "5. Restore"'],
 ])('the tenth step %j is named %s', (step, name) => {

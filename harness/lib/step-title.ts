@@ -11,6 +11,9 @@ export type NamedStep = Titled & {
   readonly node?: string | undefined
 }
 
+/** The line of a step that the drill adds, and that so has no place in the procedure's file. */
+export const NO_LINE = 0
+
 const OWN_NUMBER = /^\d+(?:\.\d+)*[.)] /
 
 /**
@@ -35,8 +38,14 @@ export function nameStep(step: NamedStep): string {
   const on = node ? ` on ${node}` : ''
   if (file === undefined && !OWN_NUMBER.test(title))
     return `${procedure}, step ${number}: ${title}${on}`
-  const place = `${locateProcedure(step)}${line === undefined ? '' : `:${line}`}`
+  const place = citeLines(locateProcedure(step), [line])
   return `${place} "${formatStepTitle(step)}"${on}`
+}
+
+/** Returns `DR.md:55,60`, or only the file for a step without a line. */
+export function citeLines(file: string, lines: readonly (number | undefined)[]): string {
+  const known = lines.filter((line) => line !== undefined && line !== NO_LINE)
+  return known.length === 0 ? file : `${file}:${known.join()}`
 }
 
 /** Returns `step 3`, or for a user's step `step in DR.md:55`. */

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { NO_LINE } from '../lib/step-title.ts'
 import { sum } from '../lib/sum.ts'
 import { joinShortSteps } from './rto-bar.ts'
 
@@ -25,4 +26,16 @@ test('only consecutive short steps of one procedure are joined', () => {
     '1 b, step 5: Do it',
     '70 b, step 6: Do it',
   ])
+})
+
+test.each([
+  [[3, 7, NO_LINE], 'DR.md, lines 3 to 7'],
+  [[3, NO_LINE], 'DR.md:3 "Do it"'],
+  [[NO_LINE], 'DR.md "Do it"'],
+])('short steps in the lines %j are cited as %s', (lines, text) => {
+  const step = { title: 'Do it', label: 'Do it', procedure: 'a', file: 'DR.md', isAssumed: false }
+  const parts = lines.map((line) => ({ ...step, line, ms: 1 }))
+  expect(joinShortSteps([...parts, { title: 'Rest', ms: 99, isAssumed: false }])[0]?.text).toBe(
+    text,
+  )
 })

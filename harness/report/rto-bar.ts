@@ -1,6 +1,6 @@
 /** Shows what an RTO consists of, as one bar. */
 
-import { locateProcedure, nameStep } from '../lib/step-title.ts'
+import { locateProcedure, NO_LINE, nameStep } from '../lib/step-title.ts'
 import { sum } from '../lib/sum.ts'
 import { formatMs } from '../lib/time.ts'
 import { formatLimit } from '../verdict/judge/describe-objective.ts'
@@ -48,7 +48,7 @@ export function joinShortSteps(parts: readonly TimePart[]): readonly Phase[] {
 function describeGroup([first, ...rest]: readonly [TimePart, ...TimePart[]]): string {
   const { procedure, number = 0, title, file, line, isAssumed } = first
   const step = procedure === undefined ? undefined : { ...first, procedure, number }
-  const last = rest.at(-1)
+  const last = rest.findLast((each) => each.line !== NO_LINE)
   if (step && last) {
     if (file === undefined) return `${procedure}, steps ${number} to ${last.number}`
     if (line === last.line) return nameStep({ ...step, node: undefined })

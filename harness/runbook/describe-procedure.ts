@@ -1,6 +1,6 @@
 import chalk from 'chalk'
 import { maskSecrets } from '../lib/secret.ts'
-import { labelStep } from '../lib/step-title.ts'
+import { citeLines, labelStep } from '../lib/step-title.ts'
 import { formatMs, minutes } from '../lib/time.ts'
 import { type Procedure, type ProcedureStep, shortenPath } from './procedure.ts'
 
@@ -8,7 +8,7 @@ import { type Procedure, type ProcedureStep, shortenPath } from './procedure.ts'
 export function describeStep(step: ProcedureStep, procedure: Procedure): readonly string[] {
   const { origin, path, secrets } = procedure
   const { line, text, blocks, expected } = step
-  const place = origin === 'user' ? `${shortenPath(path)}:${line}` : `line ${line}`
+  const place = origin === 'user' ? citeLines(shortenPath(path), [line]) : `line ${line}`
   const body = blocks.length > 0 ? blocks.join('\n') : text
   const lines = [
     ...maskSecrets(body, secrets).split('\n'),

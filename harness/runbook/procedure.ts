@@ -59,7 +59,7 @@ export type ProcedureStep = {
   readonly title: string
   /** The heading above the step, in a free-form page. */
   readonly heading?: string | undefined
-  /** The step's first line in the file. */
+  /** The step's first line in the file, or `NO_LINE`. */
   readonly line: number
   /** The prose of the step, without its commands. */
   readonly text: string

@@ -3,6 +3,7 @@
  * mistake in the input. So the scenario runs, and the team gets a failed report to show.
  */
 
+import { citeLines } from '../../lib/step-title.ts'
 import { sum } from '../../lib/sum.ts'
 import { formatMs, minutes } from '../../lib/time.ts'
 import { type Procedure, shortenPath } from '../../runbook/procedure.ts'
@@ -66,7 +67,7 @@ function listManualTimes(procedures: readonly Procedure[]): readonly AssumedTime
     .filter((step) => step.number > 0 || step === findPreparation(step.title))
     .map(({ path, title, line, timeLines = [line], minutes: count = 0 }) => ({
       ms: minutes(count),
-      place: `${shortenPath(path)}:${timeLines.join()} "${title}"`,
+      place: `${citeLines(shortenPath(path), timeLines)} "${title}"`,
     }))
     .filter(({ ms }) => ms > 0)
 }

@@ -3,6 +3,7 @@ import { dirname } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { callDrill } from '../../../tests/support/call-drill.ts'
 import { projectWith, sh } from '../../../tests/support/page-project.ts'
+import { NO_LINE } from '../../lib/step-title.ts'
 import { listQuestions, type Question, saveAnswer } from './questions.ts'
 
 const says = (yaml: string) => `<!-- vault-drill: ${yaml} -->\n`
@@ -26,7 +27,7 @@ test.each<[string, readonly object[]]>([
     `<!-- vault-drill:\n  commands: date\n  hosts: vault-2\n-->\nOrder hosts.\n\n${ID}`,
     [{ blocks: ['date'], host: 'vault-2' }, {}],
   ],
-  [`${says('manual-time: 9min')}# A\nCall Ada.\n${ID}`, [{}, {}, { minutes: 9 }]],
+  [`${says('manual-time: 9min')}# A\nCall Ada.\n${ID}`, [{}, {}, { minutes: 9, line: NO_LINE }]],
   [says('lines: run') + sh('uptime', ''), [{ blocks: ['uptime'] }]],
   [
     says('lines: { date: skip }') + sh('id\ndate') + sh('date'),

@@ -1,5 +1,6 @@
 import { basename, dirname, extname, relative } from 'node:path'
 import { count } from '../../lib/count.ts'
+import { NO_LINE } from '../../lib/step-title.ts'
 import { formatMs, minutes } from '../../lib/time.ts'
 import type { UserProcedure } from '../../verdict/record/plan.ts'
 import { listProcedureNames } from '../built-in.ts'
@@ -81,7 +82,7 @@ export function addOtherManualWork(
   const step = {
     number: steps.length + 1,
     title: 'Other manual work (manual-time)',
-    line: steps.at(-1)?.line ?? 1,
+    line: NO_LINE,
   }
   return [...steps, { ...step, text: '', blocks: [], minutes: restMs / minutes(1) }]
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { markForeign, NOT_RECORDED, omitForeign, removeMarks } from '../../lib/foreign-text.ts'
 import { replaceFile } from '../../lib/replace-file.ts'
 import { maskCredentials, maskVariable } from '../../lib/secret.ts'
+import { NO_LINE } from '../../lib/step-title.ts'
 import type { AnyPlan } from './plan.ts'
 import type { RecordKind } from './read-record.ts'
 import type { CommonEvent, Event, EventOf, Operation, Substitution } from './record.ts'
@@ -210,7 +211,7 @@ const EVENTS: EventRules<CommonEvent> = {
 
 /** The titles of the user's steps are derived from text that may contain secrets. */
 function hideUserTitle(title: string, { origin, line }: Pick<EventOf<'step'>, 'origin' | 'line'>) {
-  return origin === 'built-in' ? title : `[title in line ${line}]`
+  return origin === 'built-in' || line === NO_LINE ? title : `[title in line ${line}]`
 }
 
 /**
