@@ -22,6 +22,9 @@ test.each<[string, readonly object[]]>([
   ],
   [`# A\n${says('takes: 5min')}## Call\nCall Ada.\n## B\n${ID}`, [{ minutes: 5 }, {}]],
   [`1. Call Ada. ${says('takes: 5min')}2. Run:\n${ID}`, [{ title: 'Call Ada.', minutes: 5 }, {}]],
+  [`1. Copy it to the\n   first node.\n${ID}`, [{ title: 'Copy it to the …' }]],
+  [`1. Run it.\n   It is safe.\n${ID}`, [{}, { title: 'Run it.: id' }]],
+  [`1. **Run it**\n   It is safe.\n${ID}`, [{ title: 'Run it' }]],
   [`${ID}${says('after-recovery: true')}Report it.`, [{}, { isAfterRecovery: true }]],
   [
     `<!-- vault-drill:\n  commands: date\n  hosts: vault-2\n-->\nOrder hosts.\n\n${ID}`,
@@ -49,6 +52,19 @@ test('the project file wins over the page', () => {
   const entry = { steps: { A: { hosts: 'vault-3' } } }
   const { steps } = projectWith(`# A\n${says('hosts: vault-2')}${ID}`, entry)
   expect(steps()).toMatchObject([{ host: 'vault-3' }])
+})
+
+test.each([
+  ['Copy it to the …', ID],
+  ['Copy it to the', ID],
+  ['Copy it to the …: id', sh('date') + ID],
+  ['Copy it to the: id', sh('date') + ID],
+  // A manual step has the same first line.
+  ['Copy it to the: id', `   Wait 5 min.\n${ID}`],
+])('the project file may name a step whose title is cut as "%s"', (title, blocks) => {
+  const entry = { steps: { [title]: { hosts: 'vault-3' } } }
+  const { steps } = projectWith(`1. Copy it to the\n   first node.\n${blocks}`, entry)
+  expect(steps().filter(({ host }) => host === 'vault-3')).toMatchObject([{ blocks: ['id'] }])
 })
 
 test.each([

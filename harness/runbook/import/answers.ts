@@ -11,7 +11,7 @@ import { readMarkdown, shortenPath } from '../procedure.ts'
 import { MISPLACED_ENDING, mayEndWithFewer } from '../procedure-table.ts'
 import { type MarkdownPart, readParts, splitSections } from './markdown.ts'
 import type { Piece } from './read-lines.ts'
-import type { Draft } from './read-steps.ts'
+import { type Draft, dropEllipsis } from './read-steps.ts'
 import { classifyLanguage } from './rules.ts'
 
 type StepEntry = NonNullable<UserProcedure['steps']>[string]
@@ -145,7 +145,10 @@ export function bindAnswers(
   source: UserProcedure,
 ): readonly Answered[] {
   const entries = new Map<Draft, StepEntry>()
-  const getEntry = (draft: Draft) => ({ ...entries.get(draft), ...source.steps?.[draft.title] })
+  const getEntry = (draft: Draft) => ({
+    ...entries.get(draft),
+    ...(source.steps?.[draft.title] ?? source.steps?.[dropEllipsis(draft)]),
+  })
   const byPart = Map.groupBy(
     drafts.flatMap((draft) => draft.pieces.map(({ part }) => ({ part, draft }))),
     ({ part }) => part,

@@ -44,7 +44,7 @@ import {
 import { findNeeds, findPlaceholders } from './needs.ts'
 import { readProgram } from './program.ts'
 import { isCommand, type Piece, readPieces } from './read-lines.ts'
-import { type Draft, readSteps } from './read-steps.ts'
+import { type Draft, dropEllipsis, readSteps } from './read-steps.ts'
 import { ALTERNATIVE } from './rules.ts'
 import { standIn } from './stand-in.ts'
 
@@ -78,7 +78,7 @@ export function importProcedure(given: ImportContext): Imported {
     steps.flatMap(({ blocks }) => blocks),
     runbook.project,
   )
-  const titles = [...steps, ...referring].map((step) => step.title)
+  const titles = [...steps, ...referring].flatMap((step) => [step.title, dropEllipsis(step)])
   const findings = [
     ...findUnaccounted(pieces, context),
     ...findUnused('steps', given.source.steps, [...titles, KEY_HOLDERS], context),

@@ -76,6 +76,7 @@ export function readSteps(pieces: readonly Piece[], runbook: UserRunbook): reado
       ? STEP_COMMENT.test(piece.text)
       : isBlock(piece) || isBlock(first) || /numbered|paragraph/.test(piece.part.type)
 
+  const cutTitles = new Set<string>()
   const drafts = splitBefore(pieces, ({ part }) => part.type === 'heading').flatMap((section) => {
     const heading = section[0].part.type === 'heading' ? toPlainText(section[0].part) : ''
     // If the section has the command too, that command opens the shell.
@@ -98,6 +99,7 @@ export function readSteps(pieces: readonly Piece[], runbook: UserRunbook): reado
         (top && readNamed(item, top.line, nodes)) ??
         readNamed(heading, sectionLine, nodes)
       const title = STEP_COMMENT.test(text) ? toPlainText({ lines: [text] }) : item || heading
+      if (top && item && isCut(top)) cutTitles.add(item)
       if (isComment(group[0]) && !group.some(isCommand)) return buildManualStep(group, title)
       const lines = group.filter((each) => isCommand(each) || isComment(each))
       return [
@@ -112,8 +114,10 @@ export function readSteps(pieces: readonly Piece[], runbook: UserRunbook): reado
   return drafts.map((draft) => {
     const first = draft.pieces.find(isCommand)?.key
     const isShared = byTitle.get(draft.title)?.length !== 1
-    if (first === undefined || !(isShared || draft.title === '')) return draft
-    return { ...draft, title: [draft.title || [], shorten(first)].flat().join(': ') }
+    if (first === undefined) return draft
+    const title = cutTitles.has(draft.title) ? `${draft.title} …` : draft.title
+    if (!isShared && title !== '') return { ...draft, title }
+    return { ...draft, title: [title || [], shorten(first)].flat().join(': ') }
   })
 }
 
@@ -142,6 +146,14 @@ const isComment = ({ part, key, kind }: Piece): boolean =>
   part.type === 'code' && key.startsWith('#') && (kind === 'prose' || kind === 'output')
 
 const shorten = (text: string): string => text.replace(/^(.{20,48}\S) .{10,}$/, '$1 …')
+
+/** Whether the first line of a list item ends within a sentence. A bold line is a title of its own. */
+const isCut = ({ lines: [first = '', second] }: MarkdownPart): boolean =>
+  second !== undefined && !/([.:!?…]\W*|\*\*|__)\s*$/.test(first)
+
+/** Returns the other key that names a step with commands in the project file. */
+export const dropEllipsis = ({ title, blocks }: Pick<Draft, 'title' | 'blocks'>): string =>
+  blocks.length === 0 ? title : title.replace(/ …(?=$|: )/, '')
 
 type Group<Item> = [Item, ...Item[]]
 
