@@ -17,7 +17,13 @@ const PROCEDURES = {
   'standby-loss': 'start-nodes',
 }
 
-type Site = { server?: object; runbook?: object; files?: Record<string, string>; option?: string }
+type Site = {
+  server?: object
+  hosts?: string[]
+  runbook?: object
+  files?: Record<string, string>
+  option?: string
+}
 
 /** Returns the exit code and all output of a dry run with this page. */
 async function dryRun(scenario: keyof typeof PROCEDURES, page: string, site: Site = {}) {
@@ -27,7 +33,7 @@ async function dryRun(scenario: keyof typeof PROCEDURES, page: string, site: Sit
     objectives: { rto: '1h', rpo: '1h' },
     backups: { every: '20min' },
     server: site.server,
-    site: { 'replaces-hosts': true },
+    site: { 'replaces-hosts': true, hosts: site.hosts },
     runbook: { procedures: { [PROCEDURES[scenario]]: entry }, ...site.runbook },
   }
   const files = { 'page.md': `# Page\n\n${page}`, 'vault-drill.yaml': stringify(project) }
@@ -84,6 +90,22 @@ test('the dry run names a replaced node ID and address, and its substitutions wo
   ])
   const runbook = { substitutions: Object.fromEntries(proposed) }
   expect((await dryRun('quorum-loss:disks-lost', PEERS, { server, runbook })).status).toBe(0)
+})
+
+test.each([
+  ['node1', 'node2', 'node2: $(drill-value failed-node-id)'],
+  ['east', 'west', 'node-ids'],
+])('with the node ID %s, the dry run asks about the peer %s', async (own, peer, asks) => {
+  const { status, printed } = await dryRun(
+    'standby-loss',
+    sh(`vault operator raft remove-peer ${peer}`),
+    {
+      server: { config: 'vault.hcl' },
+      hosts: ['vault-1.example.com', 'east.example.com', 'west.example.com'],
+      files: { 'vault.hcl': CONFIG.replace('alpha', own) },
+    },
+  )
+  expect([status, printed]).toEqual([64, expect.stringContaining(asks)])
 })
 
 test('one dry run names each kind of obstacle', async () => {

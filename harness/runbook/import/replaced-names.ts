@@ -6,7 +6,10 @@ import type { ProcedureStep } from '../procedure.ts'
 import { applySubstitutions } from '../substitutions.ts'
 import { type ImportContext, type ImportFinding, requireEntry } from './findings.ts'
 
-/** Reports each line that names the configured node by an ID or an address that no sandbox node has. */
+/**
+ * Reports each line that names the configured node by an ID or an address that no sandbox node has,
+ * or one of its peers by such an ID. `remove-peer` would succeed, and remove nothing.
+ */
 export function findReplacedNames(
   steps: readonly ProcedureStep[],
   { runbook: { configured, names, substitutions } }: ImportContext,
@@ -14,9 +17,15 @@ export function findReplacedNames(
   const { file, nodeId, hosts } = configured
   const ids = names.hosts.map((host) => getNodeId(host, names))
   const foreign = hosts.filter((host) => !listSandboxAddresses(names).includes(host))
+  const short = names.hosts.map((host) => host.replace(/\..*/, ''))
+  const isShort = nodeId !== undefined && findNode(nodeId, names) !== undefined
+  const patterns = [
+    (nodeId ?? '').split(/\d+/).map(RegExp.escape).join('\\d+'),
+    ...(isShort ? short.map(RegExp.escape) : []),
+  ]
   const byId =
     nodeId && !ids.includes(nodeId)
-      ? new RegExp(`(\\bid\\W+|remove-peer\\b.*[ "'])${RegExp.escape(nodeId)}(?![\\w.-])`)
+      ? new RegExp(`(?:\\bid\\W+|remove-peer\\b.*[ "'])(${patterns.join('|')})(?![\\w.-])`)
       : undefined
   const lines = steps.flatMap(({ blocks, line }) =>
     applySubstitutions(blocks.join('\n'), substitutions)
@@ -32,11 +41,11 @@ export function findReplacedNames(
     const ofHosts = foreign
       .filter((host) => applySubstitutions(text, { [host]: '' }).applied.length > 0)
       .flatMap((host) => substitute('address', host, `$(drill-value ${node}) | ${names.hosts[0]}`))
-    if (!nodeId || !byId?.test(text)) return ofHosts
-    if (findNode(nodeId, names) === undefined)
-      return [...substitute('node ID', nodeId, `$(drill-value ${node}-id) | ${ids[0]}`), ...ofHosts]
+    const [, id] = byId?.exec(text) ?? []
+    if (id === undefined || ids.includes(id)) return ofHosts
+    if (!isShort)
+      return [...substitute('node ID', id, `$(drill-value ${node}-id) | ${ids[0]}`), ...ofHosts]
     const says = `the node ID is ${nodeId} in ${file}, but the sandbox's nodes have their full host names as IDs`
-    const short = names.hosts.map((host) => host.replace(/\..*/, ''))
     return [...requireEntry(line, says, ['site', 'node-ids'], short), ...ofHosts]
   })
 }

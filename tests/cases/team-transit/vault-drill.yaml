@@ -13,6 +13,7 @@ server:
 site:
   replaces-hosts: stopped
   hosts: [bao1.rc.northmoor.example, bao2.rc.northmoor.example, bao3.rc.northmoor.example]
+  node-ids: [bao1, bao2, bao3]
   unit: openbao
 runbook:
   tools: [python3-boto3, python3-requests]
