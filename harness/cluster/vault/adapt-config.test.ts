@@ -17,6 +17,7 @@ const SANDBOX: NodeOverrides = {
   hasTls: true,
   files: { data: '/data', cert: '/cert.pem', key: '/key.pem', ca: '/ca.pem' },
   peers: ['a', 'b', 'c'],
+  hasOwnHosts: true,
   peerIps: ['10.1.1.1', '10.1.1.2', '10.1.1.3'],
   caPem: '-----BEGIN CERTIFICATE-----\nours',
   publicHost: 'secrets.example.com',
@@ -265,7 +266,10 @@ test.each([
   ['cluster_addr = "https://x:8200"', ['cluster_addr']],
   ['seal "gcpckms" {} disable_mlock = false', ['seal gcpckms']],
   ['audit "socket" "siem" {}', ['audit socket siem']],
+  ['retry_join { leader_api_addr = "https://a:8200" }', []],
+  ['retry_join { leader_api_addr = "https://staging:8200" }', ['the host names in retry_join']],
 ])('with %s, the headline names %j as not tested', (written, names) => {
-  const { replacements } = adapt(withStorage('', written))
+  const text = written.startsWith('retry_join') ? withStorage(written) : withStorage('', written)
+  const { replacements } = adapt(text)
   expect(replacements.flatMap(({ untested }) => untested ?? [])).toEqual(names)
 })

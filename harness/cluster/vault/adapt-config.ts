@@ -56,6 +56,8 @@ export type NodeOverrides = Release & {
   readonly files: Readonly<Record<'data' | 'cert' | 'key' | 'ca', string>>
   /** Host names of all nodes. */
   readonly peers: readonly string[]
+  /** Whether the project has named the nodes, so that any other name may be a mistake. */
+  readonly hasOwnHosts?: boolean
   /** The IP addresses of `peers`. Pods have no fixed ones. */
   readonly peerIps?: readonly string[]
   /** Whether the certificates of the user's pods have IP addresses. */
@@ -157,8 +159,11 @@ type Loss = string | ((setting: ConfigSetting, context: Context) => string | fal
 
 const byTitle: Loss = ({ name, labels }) => [name, ...labels].join(' ')
 const ifAutoJoin: Loss = (join) => parseJoinAddress(join).isAuto && 'discovery by auto_join'
-const ifPodIp: Loss = ({ value = '' }, { sandbox }) =>
-  sandbox.isPod && splitAddress(unquoteHcl(value)).isIp && 'retry_join by IP address'
+const ifUnknownPeer: Loss = ({ value = '' }, { sandbox }) => {
+  const { host, isIp } = splitAddress(unquoteHcl(value))
+  if (isIp) return sandbox.isPod && 'retry_join by IP address'
+  return sandbox.hasOwnHosts && !findKnownPeer(host, sandbox) && 'the host names in retry_join'
+}
 const ifIndirectOrIp: Loss = (setting, context) => {
   const { host, isIp } = splitAddress(unquoteHcl(setting.value ?? ''))
   const losesIp = isIp && !UNREACHABLE.test(host)
@@ -172,7 +177,7 @@ const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace, Loss?])
   [/^listener$/, 'address', leaveOutIf(isUnusable), byTitle],
   [/^listener\.(cluster_)?address$/, 'address', adaptListenerAddress],
   [/^storage\.retry_join$/, 'address', expandRetryJoin, ifAutoJoin],
-  [/^storage\.retry_join\.leader_api_addr$/, 'address', adaptLeaderAddress, ifPodIp],
+  [/^storage\.retry_join\.leader_api_addr$/, 'address', adaptLeaderAddress, ifUnknownPeer],
   [/^storage\.node_id$/, 'node-id', to((it) => it.nodeId)],
   [/^storage\.path$/, 'path', to((it) => it.files.data)],
   [/^(log_file|log_rotate_\w+|pid_file)$/, 'path', leaveOut],
@@ -329,11 +334,13 @@ function findOwner({ config, sandbox, mapHostToPeer }: Context): string | undefi
   return listed.length > 0 && unlisted.length === 1 && unlisted[0] === owner ? owner : undefined
 }
 
+const findKnownPeer = (host: string, { peers, publicHost, findPeer }: NodeOverrides) =>
+  [...peers, publicHost].includes(host) || LOOPBACK.test(host) ? host : findPeer?.(host)
+
 /** Maps the user's hosts to nodes, one to one. A name that exists in the sandbox is kept. */
 function createPeerMap(config: UserConfig, sandbox: NodeOverrides): PeerMap {
-  const { peers, publicHost, findPeer } = sandbox
-  const known = (each: string) =>
-    [...peers, publicHost].includes(each) || LOOPBACK.test(each) ? each : findPeer?.(each)
+  const { peers } = sandbox
+  const known = (host: string) => findKnownPeer(host, sandbox)
   const hosts = listJoins(config).map((join) => parseJoinAddress(join).host)
   const free = peers.filter((peer) => !hosts.map(known).includes(peer))
   const unknown = [...new Set(hosts)].filter((each) => each && known(each) === undefined)

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { basename, dirname } from 'node:path'
 import { chooseScheme, getNodeId, listHostAliases } from '../../project/network.ts'
 import type { ClusterOptions } from '../../spec/cluster-options.ts'
-import type { SiteNames, SitePaths } from '../../spec/site-names.ts'
+import { DEFAULT_NAMES, type SiteNames, type SitePaths } from '../../spec/site-names.ts'
 import {
   adaptConfig,
   buildAuditBlocks,
@@ -97,6 +97,7 @@ export const describeKmsPlugin = (content: string | Buffer): KmsPlugin => ({
 export const buildSiteOverrides = (host: string, site: SiteNames, peers = site.hosts) => ({
   host,
   peers,
+  hasOwnHosts: site.hosts[0] !== DEFAULT_NAMES.hosts[0],
   port: site.port,
   clusterPort: site.clusterPort,
   hasTls: site.tls,
