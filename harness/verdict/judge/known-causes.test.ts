@@ -121,6 +121,7 @@ test.each<[string, Failure]>([
   ['temporary-token', { ...EARLIER, output: INVALID }],
   ['still-loading', { ...NOW, output: SEALED }],
   ['still-loading', { ...NOW, output: INVALID, commands: [`${TEMPORARY} vault status`, LOGIN] }],
+  ['upload-refused', { commands: [CURL.replace('-X POST', '').replace('-d ', '-F a='), LOGIN] }],
   ['upload-refused', { output: INVALID, commands: [CURL, LOGIN] }],
   ['data-not-writable', { logged: 'open /opt/vault/data/node-id: permission denied' }],
   ['data-not-writable', { logged: 'open /opt/vault/data/vault.db: permission denied' }],
@@ -156,4 +157,18 @@ test.each<[string, Failure]>([
   ['a built-in procedure', { output: KEY_SHARES, origin: 'built-in' }],
 ])('%s has no known cause', (_, failure) => {
   expect(judgeFailure(failure).cause?.known).toBeUndefined()
+})
+
+test.each([
+  ['vault token revoke -accessor "$each"', 'harness-token-revoked'],
+  ['vault status', undefined],
+])('after "%s", a check whose token is refused has the cause %s', (executed, id) => {
+  const record = readKeptRun('restore-without-restart')
+  const saw = 'vault-1 returned 403 for GET sys/storage/raft/autopilot/state: invalid token'
+  const events = record.events.flatMap((event): Event | readonly Event[] => {
+    if (event.type === 'server-error') return []
+    if (event.type === 'check' && event.outcome === 'missed') return { ...event, saw }
+    return event.type === 'step' ? { ...event, executed } : event
+  })
+  expect(judgeRun({ ...record, events }).cause?.known?.id).toBe(id)
 })

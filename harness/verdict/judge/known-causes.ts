@@ -21,6 +21,8 @@ type Signs = {
   readonly printed: string
   /** Before the failure, `curl` has sent a snapshot to a server, and has ended with 0. */
   readonly hasUploaded: boolean
+  /** A command has revoked tokens, and a server has then refused the token of a check. */
+  readonly hasRevokedOurs: boolean
   /** The hosts of the cluster's nodes. */
   readonly nodes: readonly string[]
   /** The step that has restored a snapshot. Unset if nothing was restored. */
@@ -50,7 +52,8 @@ const WRONG_KEY = /message authentication failed|does not match expected type/
 const OTHER_KEYS = /could not verify hash file/
 const NO_RECOVERY_KEYS = /recovery_\S+ not applicable to seal type shamir/
 const UPLOAD = /URL: (PUT|POST) \S+\/sys\/storage\/raft\/snapshot/
-const CURL_UPLOAD = /\bcurl\b(?=.* (-d|--data|-T|--upload-file)).*\/sys\/storage\/raft\/snapshot/
+const CURL_UPLOAD =
+  /\bcurl\b(?=.* (-[dFT]|--data|--form|--upload-file|-X ?P)).*\/sys\/storage\/raft\/snapshot/
 const UNSEAL = /URL: PUT \S+\/sys\/unseal/
 
 /** The first row that applies is the cause. */
@@ -158,6 +161,11 @@ const KNOWN_CAUSES = {
       'No server has accepted the snapshot. curl also ends with 0 after an error response or a redirect',
     fix: 'Upload with "curl --fail-with-body --location --data-binary @FILE". The option -d damages a binary file',
   },
+  'harness-token-revoked': {
+    isShown: ({ hasRevokedOurs }) => hasRevokedOurs,
+    cause: 'The procedure has revoked the root token with which the drill checks the cluster',
+    fix: 'Let it spare the token with the display name token-vault-drill, or replace that command in runbook.substitutions',
+  },
   'data-not-writable': {
     isShown: ({ logging }) => /(vault\.db|raft\.db|node-id): permission denied/.test(logging),
     cause: 'The server may not write to its data folder',
@@ -195,6 +203,11 @@ export function findKnownCause(
     hasUploaded: listCommands(steps, stopped)
       .slice(0, stopped && -1)
       .some((command) => CURL_UPLOAD.test(command)),
+    hasRevokedOurs:
+      failure.type === 'check' &&
+      /returned 403 .*invalid token/.test(failure.saw ?? '') &&
+      restore !== undefined &&
+      listCommands(steps, stopped).some((command) => /token[ /]revoke/.test(command)),
     nodes: ofType(events, 'cluster').flatMap(({ nodes }) => nodes),
     restored: restore && (restoring ? nameStep(restoring) : 'the restore'),
     logging: mayNeedNode(failure, findCommand(stopped), printed) ? join(current) : '',
