@@ -73,7 +73,10 @@ async function restoreOnce(
         areKeysRight = cause instanceof ServerFailed || KEYRING_ERROR.test(why)
         if (cause instanceof ServerFailed) throw cause
         if (areKeysRight) throw new Error(`the keyring cannot be decrypted: ${why}`, { cause })
-        throw new Error(`these keys do not unseal the snapshot: ${why}`, { cause })
+        throw new Error(
+          `these keys do not unseal the snapshot, so a rekey may have replaced them: ${why}`,
+          { cause },
+        )
       })
       areKeysRight = true
     }
