@@ -116,7 +116,7 @@ test('docs/reference/api.md is up to date (vitest --update writes it)', async ()
     Objectives: /objective/,
     Load: /k6/,
     Faults: /faults\/(?!fault\.ts)/,
-    'The code of a step': /scenario\/|until|secret|operator/,
+    'The code of a step': /scenario\/|until|secret|step-failed/,
     'Faults of your own': /fault/,
     'Clusters in your own tests': /./,
   }

@@ -12,6 +12,7 @@ import { type AgedBackup, checkRetention, describeJob } from './backup-job.decid
 import { checkBadNight } from './bad-night.decide.ts'
 import { type RunJob, runBadNight } from './bad-night.ts'
 import { tryLaterDays } from './file-names.ts'
+import { type AppRole, findAppRole } from './job-credentials.decide.ts'
 import { readCredentials } from './job-credentials.ts'
 
 /** How much longer than usual a job may keep trying, before it is stopped. */
@@ -26,6 +27,7 @@ export class BackupJob {
   #lastMs = 0
   /** How long the last run took. */
   #tookMs = 0
+  #role: AppRole | undefined
 
   /** @param excuse gets the changes that the job makes to its own files, which are no side effects */
   constructor(backups: Plan['backups'], excuse: (changes: readonly ChangeRule[]) => void) {
@@ -108,11 +110,9 @@ export class BackupJob {
       .filter((file) => mayBeSnapshot(file) && file.atSeconds >= Math.floor(begunMs / 1000))
       .map(({ name }) => name)
     const { everyMs = hours(24) } = this.#backups ?? {}
-    const credentials = await readCredentials(cluster, {
-      requests,
-      firstMs: this.#firstMs,
-      everyMs,
-    })
+    this.#role = findAppRole(requests) ?? this.#role
+    const job = { requests, role: this.#role, firstMs: this.#firstMs, everyMs }
+    const credentials = await readCredentials(cluster, events, job)
     events.add({
       ...describeJob({ requests, begunMs, stored, nodes: cluster.nodes }),
       ...credentials,

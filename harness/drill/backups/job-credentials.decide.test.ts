@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { hours } from '../../lib/time.ts'
 import { createItem } from '../checks/store/item.ts'
-import { findAppRole, hasMaxTtl, measureSecretIds } from './job-credentials.decide.ts'
+import { classifyToken, findAppRole, measureSecretIds } from './job-credentials.decide.ts'
 
 const ISSUED = '2026-01-01T10:00:00Z'
 const token = {
@@ -28,14 +28,22 @@ test.each([
     [request('write ops/auth/jobs/login')],
     'ops/auth/jobs/role/backup',
   ],
-  ['replaces its secret ID', [LOGIN, request('write auth/jobs/role/backup/secret-id')], undefined],
   [
     'runs beside the login of an application',
     [request(LOGIN.name, { ...token, accessor: 'shop' })],
     undefined,
   ],
 ])('the AppRole of a job that %s', (_, requests, role) => {
-  expect(findAppRole([...requests, SNAPSHOT])).toBe(role)
+  expect(findAppRole([...requests, SNAPSHOT])).toEqual(role && { path: role, isReplaced: false })
+})
+
+test.each([
+  [3600, hours(1)],
+  [7200, undefined],
+])('a job replaces its one-use secret ID, which lasts %i s, each hour', (ttl, ms) => {
+  const role = findAppRole([LOGIN, request('write auth/jobs/role/backup/secret-id'), SNAPSHOT])
+  const all = [{ secret_id_ttl: ttl, secret_id_num_uses: 1 }]
+  expect(measureSecretIds(all, hours(1), role?.isReplaced ?? false)).toBe(ms)
 })
 
 test.each([
@@ -57,20 +65,21 @@ test.each([
     secret_id_ttl: ttl,
     secret_id_num_uses: uses,
   }))
-  expect(measureSecretIds(all, hours(1))).toBe(ms)
+  expect(measureSecretIds(all, hours(1), false)).toBe(ms)
 })
 
 const lease = (hasMaxTtl: boolean, laterMs = 300, policies = ['backup', 'default']) =>
   createItem({ issuedAt: Date.parse(ISSUED) + laterMs, token: { policies, hasMaxTtl } })
 
 test.each([
-  ['is not periodic', [lease(true), lease(false, 1000), lease(false, 300, ['shop'])], true],
-  ['is periodic', [lease(false), lease(true, 1000), lease(true, 300, ['shop'])], false],
-  ['has a periodic look-alike', [lease(true), lease(false)], false],
-  ["is from the job's first login", [lease(true, 700)], false],
-  ['is not in the store', [], false],
-])('whether a token that %s has a maximum TTL', (_, leases, expected) => {
-  expect(hasMaxTtl(token, Object.fromEntries(leases.entries()), Date.parse(ISSUED) + 500)).toBe(
-    expected,
-  )
+  ['is not periodic', [lease(true), lease(false, 2000), lease(false, 300, ['shop'])], 'limited'],
+  ['has a lease of the next second', [lease(true, 1100)], 'limited'],
+  ['is periodic', [lease(false), lease(true, -1)], 'periodic'],
+  ['has a periodic look-alike', [lease(true), lease(false)], 'periodic'],
+  ["is from the job's first login", [lease(true, 1700)], 'from-login'],
+  ['is not in the store', [], undefined],
+])('the kind of a token that %s', (_, leases, kind) => {
+  expect(
+    classifyToken(token, Object.fromEntries(leases.entries()), Date.parse(ISSUED) + 1500),
+  ).toBe(kind)
 })

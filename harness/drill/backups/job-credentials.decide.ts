@@ -18,27 +18,34 @@ export const hasRenewed = (requests: readonly LoggedRequest[]): boolean =>
       (!name.endsWith('-self') || caller?.accessor === findJobToken(requests)?.accessor),
   )
 
+/** The log has the whole second of a token's creation, and its lease is dated a little later. */
+const LEASE_WITHIN_MS = 2000
+
 /**
- * Whether the job was given a token that ends in spite of its renewals. The audit log hides the
- * token's accessor, so all tokens of its age and policies must end.
- * @param firstMs when the job began for the first time. A job that has logged in since can do so again.
+ * Says whether renewals keep the job's token alive. If not, the job was given a `limited` token, or
+ * has one `from-login`, and can log in again. The audit log hides the token's accessor, so each
+ * token of its age and policies counts.
+ * @param firstMs when the job began for the first time
+ * @returns `undefined` if the store has no such token
  */
-export function hasMaxTtl(logged: LoggedToken, leases: Items, firstMs: number): boolean {
+export function classifyToken(logged: LoggedToken, leases: Items, firstMs: number) {
+  const createdMs = Date.parse(logged.token_issue_time ?? '')
   const alike = Object.values(leases)
     .flatMap((lease) => lease[ABOUT] ?? [])
-    .filter(
-      ({ issuedAt = 0, token }) =>
-        seconds(Math.floor(issuedAt / 1000)) === Date.parse(logged.token_issue_time ?? '') &&
-        isDeepStrictEqual(token?.policies.toSorted(), logged.policies?.toSorted()),
+    .filter(({ issuedAt = 0 }) => issuedAt >= createdMs && issuedAt < createdMs + LEASE_WITHIN_MS)
+    .filter(({ token }) =>
+      isDeepStrictEqual(token?.policies.toSorted(), logged.policies?.toSorted()),
     )
-  return (
-    alike.length > 0 &&
-    alike.every(({ issuedAt = 0, token }) => issuedAt < firstMs && token?.hasMaxTtl)
-  )
+  if (alike.length === 0) return undefined
+  if (alike.some(({ token }) => !token?.hasMaxTtl)) return 'periodic'
+  return alike.some(({ issuedAt = 0 }) => issuedAt >= firstMs) ? 'from-login' : 'limited'
 }
 
-/** Returns the path of the AppRole with which the job has logged in, unless the job replaces its secret ID. */
-export function findAppRole(requests: readonly LoggedRequest[]): string | undefined {
+/** `isReplaced` means that the job creates a new secret ID. */
+export type AppRole = { readonly path: string; readonly isReplaced: boolean }
+
+/** Returns the AppRole with which the job has logged in. */
+export function findAppRole(requests: readonly LoggedRequest[]): AppRole | undefined {
   const token = findJobToken(requests)
   const name = token?.metadata?.role_name
   const accepted = requests.filter(({ error }) => !error)
@@ -50,7 +57,7 @@ export function findAppRole(requests: readonly LoggedRequest[]): string | undefi
   const isReplaced = accepted.some((request) =>
     [`write ${role}/secret-id`, `write ${role}/custom-secret-id`].includes(request.name),
   )
-  return isReplaced ? undefined : role
+  return { path: role, isReplaced }
 }
 
 /** A zero means that there is no limit. */
@@ -62,13 +69,18 @@ export type SecretId = {
 }
 
 /**
- * Returns how long the most durable secret ID of a role lasts, if each one ends.
+ * Returns how long the most durable secret ID of a role lasts, if that is not long enough.
  * @param everyMs the time between two logins
+ * @param isReplaced whether a secret ID has to last only until the next login
  */
-export function measureSecretIds(all: readonly SecretId[], everyMs: number): number | undefined {
+export function measureSecretIds(
+  all: readonly SecretId[],
+  everyMs: number,
+  isReplaced: boolean,
+): number | undefined {
   const lifetimes = all.map(({ secret_id_ttl: ttl, secret_id_num_uses: uses }) =>
-    Math.min(seconds(ttl) || Infinity, uses * everyMs || Infinity),
+    Math.min(seconds(ttl) || Infinity, (!isReplaced && uses * everyMs) || Infinity),
   )
   const longest = Math.max(...lifetimes)
-  return Number.isFinite(longest) ? longest : undefined
+  return Number.isFinite(longest) && (!isReplaced || longest <= everyMs) ? longest : undefined
 }

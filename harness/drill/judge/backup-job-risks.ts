@@ -80,8 +80,9 @@ function findExpiry(job: EventOf<'backup-job'>, everyMs: number): Expiry | undef
     return {
       noun: 'secret ID',
       when: `in ${formatMs(secretIdTtlMs)}`,
-      problem: 'and the job does not replace it',
-      cure: "Set the role's secret_id_ttl and secret_id_num_uses to 0, or let the job store a new secret ID at each run",
+      problem:
+        secretIdTtlMs <= everyMs ? 'before the next backup' : 'and the job does not replace it',
+      cure: "Set the role's secret_id_ttl and secret_id_num_uses to 0, or let each run store a new secret ID that outlasts backups.every",
     }
   }
   if (tokenTtlMs === undefined) return undefined

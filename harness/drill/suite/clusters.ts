@@ -293,7 +293,11 @@ export class Clusters {
     const { key = '', from = 0 } = this.#started.get(cluster) ?? {}
     const isUsable = verdict.result === 'passed'
     const isTidy =
-      isUsable && cluster.isReusable && this.#isFit(key, from) && (await cluster.reset())
+      isUsable &&
+      cluster.isReusable &&
+      this.#isFit(key, from) &&
+      (await cluster.reset()) &&
+      (await hasRootToken(cluster))
     const waiting = [...this.#wanted.values()].reduce((sum, count) => sum + count, 0)
     const isNeeded = this.#spoiled.length < waiting && !this.#signal.aborted
     // Check again that the cluster is needed, because demand may have changed during the reset.
@@ -371,4 +375,16 @@ export const countPairsOfCores = ({ cores }: Pick<Engine, 'cores'>): number =>
 export function chooseParallelism(engine: Engine, target: Target): number {
   const inMemory = Math.floor(countClustersInMemory(engine) / target.cores)
   return Math.max(1, Math.min(12, countPairsOfCores(engine), inMemory))
+}
+
+/** A procedure may have revoked the root token, which the next scenario needs. */
+async function hasRootToken(cluster: Cluster): Promise<boolean> {
+  const lookUp = async () => {
+    const api = cluster.vault(await cluster.waitForLeader()).withToken(cluster.rootToken)
+    await api.call('GET', 'auth/token/lookup-self')
+  }
+  return lookUp().then(
+    () => true,
+    () => false,
+  )
 }
