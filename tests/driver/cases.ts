@@ -92,7 +92,7 @@ export function splitCommand({ command }: { readonly command: string }) {
 /** The first scenario that the command runs, if it is a `run` command. */
 export const scenarioOf = (run: CaseRun): string | undefined => splitCommand(run).names[0]
 
-/** Whether a run needs Docker. The other runs are quick, and are integration tests. */
+/** Whether a run needs Docker. The other runs are quick, and `dry-runs.contract.test.ts` has them. */
 export const needsContainers = ({ command, setup, files }: CaseRun): boolean =>
   files === 'checkout' ||
   setup !== undefined ||

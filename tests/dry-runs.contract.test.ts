@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { type Case, type CaseRun, needsContainers, readCases, runsOf } from '../driver/cases.ts'
-import { runCase } from '../driver/run-case.ts'
+import { type Case, type CaseRun, needsContainers, readCases, runsOf } from './driver/cases.ts'
+import { runCase } from './driver/run-case.ts'
 
 for (const run of readCases().filter((each) => !needsContainers(each))) {
   test(run.id, () => runCase(run))
