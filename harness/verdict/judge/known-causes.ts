@@ -222,7 +222,7 @@ export function findKnownCause(
     Object.entries<KnownCause>(KNOWN_CAUSES).find(([, { isShown }]) => isShown(signs)) ?? []
   if (id === undefined || known === undefined) return undefined
   const fix = known.fix.replace('RESTORE', () => signs.restored ?? '')
-  const hasNewHosts = ofType(events, 'provisioned').some(({ at }) => at <= (steps[0]?.from ?? 0))
+  const hasNewHosts = ofType(events, 'provisioned').some(({ at }) => steps.every(({ from }) => at <= from))
   return {
     id,
     cause: known.cause,
