@@ -20,7 +20,7 @@ import { checkStepsAndLogs, isInView, readTime } from './check-report.ts'
 
 const DESKTOP = { viewport: { width: 1280, height: 800 } }
 const PHONE = { viewport: { width: 390, height: 720 }, hasTouch: true }
-const BAD_DAY = 'bad-day-with-logs'
+const BAD_DAY = 'bad-day-passed'
 
 const folder = mkdtempSync(join(tmpdir(), 'report-'))
 let browser: Browser

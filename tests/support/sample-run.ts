@@ -5,6 +5,6 @@ import { writeRun } from './write-run.ts'
 
 /** Writes the real run of `bad-day` that the README and the sample report show, and reads it. */
 export function writeSampleRun(reports: string): Promise<Run> {
-  const record = readKeptRun('bad-day')
+  const record = readKeptRun('bad-day-passed')
   return readRun(writeRun(reports, [record], record.header), KINDS)
 }

@@ -16,7 +16,7 @@ export const MEANT_TO_CHANGE: Readonly<Record<string, string>> = {
 
 /** The messages with which pages stop at their premise. All other pages must run to their end. */
 export const PREMISES: Readonly<Record<string, string>> = {
-  'audit-blocked': '`[ -n "$found" ]`',
+  'audit-blocked': 'expected `dial tcp`',
   'host-lost': 'for one unhealthy pod',
   'out-of-memory': 'expected `bytes to`',
   'raise-trailing-logs': 'STOP: no node is selected',
