@@ -98,7 +98,8 @@ describe('a real run of bad-day', () => {
   })
 
   test('can be zoomed and read with the keyboard alone', async () => {
-    const page = await open(BAD_DAY)
+    // This run's last fault comes after 2 min, where the axis has minutes and seconds.
+    const page = await open('bad-day-with-logs')
     await page.getByRole('button', { name: 'What was tested' }).press('Enter')
     expect(await hasFocus(page, ':is(.caveats, .tested)')).toBe(true)
 

@@ -222,7 +222,9 @@ export function findKnownCause(
     Object.entries<KnownCause>(KNOWN_CAUSES).find(([, { isShown }]) => isShown(signs)) ?? []
   if (id === undefined || known === undefined) return undefined
   const fix = known.fix.replace('RESTORE', () => signs.restored ?? '')
-  const hasNewHosts = ofType(events, 'provisioned').some(({ at }) => steps.every(({ from }) => at <= from))
+  const hasNewHosts = ofType(events, 'provisioned').some(({ at }) =>
+    steps.every(({ from }) => at <= from),
+  )
   return {
     id,
     cause: known.cause,
