@@ -178,13 +178,23 @@ async function unseal(api: VaultApi, keys: readonly Secret[], signal?: AbortSign
   for (let attempt = 1; attempt <= 5; attempt++) {
     await api.call('PUT', 'sys/unseal', { body: { reset: true } })
     for (const key of keys) {
-      const body = { key: key.reveal() }
-      const { sealed } = await api.call<{ sealed: boolean }>('PUT', 'sys/unseal', { body })
-      if (!sealed) return
+      if (await isUnsealedBy(key, api)) return
     }
     await pause(1000, signal)
   }
   throw new Error('the server stays sealed. Was a key given twice?')
+}
+
+/** Submits a key. A server that it unseals may still respond with an error about its damaged data. */
+async function isUnsealedBy(key: Secret, api: VaultApi): Promise<boolean> {
+  try {
+    const body = { key: key.reveal() }
+    return !(await api.call<{ sealed: boolean }>('PUT', 'sys/unseal', { body })).sealed
+  } catch (error) {
+    const isOfServer = error instanceof VaultError && error.status === 500
+    if (isOfServer && (await health(api).catch(() => 'sealed')) !== 'sealed') return true
+    throw error
+  }
 }
 
 export async function acceptsToken(api: VaultApi): Promise<boolean> {
