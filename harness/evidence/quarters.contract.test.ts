@@ -29,7 +29,9 @@ const THOROUGH = {
   },
 }
 
-const QUARTERS: Record<string, Quarter & { readonly exitCode: number; readonly says: string[] }> = {
+type Answer = { readonly exitCode: number; readonly says: string[]; readonly folds?: string }
+
+const QUARTERS: Record<string, Quarter & Answer> = {
   'one-restore': {
     project: {},
     runs: [['restore', '07-01']],
@@ -82,7 +84,8 @@ const QUARTERS: Record<string, Quarter & { readonly exitCode: number; readonly s
     },
     runs: [['restore', '07-14']],
     exitCode: 1,
-    says: ['product was vault', 'seal was awskms', 'nodes was 3', 'restore-cluster'],
+    says: ['product was vault', 'seal was awskms', 'nodes was 3'],
+    folds: 'restore-cluster',
   },
   'open-failure': {
     project: THOROUGH,
@@ -128,6 +131,9 @@ test.each(Object.entries(QUARTERS))(
     await page.pdf({ path: `${path}.pdf`, format: 'A4' })
     const text = (await page.locator('h1, .audit').allInnerTexts()).join(' ')
     for (const part of quarter.says) expect(text).toContain(part)
+    if (quarter.folds) {
+      expect(await page.locator('.audit details').first().textContent()).toContain(quarter.folds)
+    }
     expect(await page.locator('h1 .passed').count()).toBe(1 - quarter.exitCode)
     expect(statSync(`${path}.pdf`).size).toBeLessThan(1_000_000)
     expect(await page.content()).not.toMatch(/no outage|not drilled|server\.config|Needed in/)

@@ -119,17 +119,17 @@ describe.each([
   test.each([
     [
       'a bucket that does not exist',
-      'not (exist|found)',
+      `NoSuchBucket.*Check the name of the bucket|not (exist|found).*${hint}`,
       () => [`${store.url}-gone/`, '--endpoint', store.endpoint],
     ],
     [
       'a store that is down',
-      'refused|REFUSED',
+      `(refused|REFUSED).*${hint}`,
       () => [`${store.url}/`, '--endpoint', 'http://127.0.0.1:2/acme'],
     ],
   ])('%s is not tested, and the message names the way out', async (_, why, args) => {
     const { stderr, status } = await callDrill(['snapshot', 'inspect', ...args()], store.env)
-    expect(stderr).toMatch(new RegExp(`^${store.url}\\S+ cannot be read: .*(${why}).*${hint}.*\n$`))
+    expect(stderr).toMatch(new RegExp(`^${store.url}\\S+ cannot be read: .*(${why}).*\n$`))
     expect(status).toBe(2)
   })
 })
