@@ -5,5 +5,6 @@ runs:
   - name: only-reloaded
     edits: [[runbook/truncate-audit-log.md, "sudo truncate -s 0 /var/log/vault/audit.log && ", ""]]
     command: run ./audit.scenario.ts
+    alone: true
     result: failed
     prints: [only after vault-drill itself had undone the fault]

@@ -93,7 +93,7 @@ runs:
     edits:
       - - harness/cluster/prepare-vault.ts
         - "max_versions: 500"
-        - "max_versions: 500, delete_version_after: '20s'"
+        - "max_versions: 500, delete_version_after: '9s'" # the fault lasts 10 s
     command: run disk-full:data-of-leader --product vault
     result: failed
     fails-with:
