@@ -18,6 +18,8 @@ module.enableCompileCache()
 // Only garbage collection frees stream buffers. If V8's young generation may grow, collections
 // become rare, and the buffers take 100 MB more. A drill needs the CPU time more than the memory.
 if (process.argv[2] !== 'run') setFlagsFromString('--semi-space-growth-factor=1')
+// V8 compacts the heap of a process that has become idle, which is when a drill measures latency.
+else setFlagsFromString('--memory-reducer-gc-count=0')
 // An audit report keeps thousands of verdicts, and V8 lets a heap grow to four times its live size.
 if (process.argv[2] === 'evidence') setFlagsFromString('--heap-growing-percent=100')
 

@@ -21,7 +21,8 @@ export function startProcess(module: string): Child {
   const child = fork(locateModule(module), {
     env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE },
     // At a hundred requests a second, V8's top compiler costs a fifth more CPU time than it saves.
-    execArgv: ['--no-turbofan'],
+    // The memory reducer would compact the heap while requests are timed.
+    execArgv: ['--no-turbofan', '--no-memory-reducer'],
     // Detached, so that Ctrl-C reaches only the harness, which decides when to stop the child.
     detached: true,
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
