@@ -1,15 +1,15 @@
 import { minutes, seconds } from '../../lib/time.ts'
-import { pause } from '../../lib/until.ts'
+import { ignoreTimeout, pause } from '../../lib/until.ts'
 import { findProcedure, getProcedureOrigin } from '../../runbook/find-procedure.ts'
 import type { ProcedureOptions } from '../../runbook/operator.ts'
 import { describeSite } from '../../runbook/prepare-host.ts'
 import type { Procedure, ProcedureStep } from '../../runbook/procedure.ts'
 import { hasRole } from '../../runbook/procedure-table.ts'
+import { TOGETHER_MS } from '../../verdict/availability/groups.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import { recordUnseenSnapshots } from '../checks/unseen-restores.ts'
 import type { PlannedFault } from '../faults/fault.ts'
-import { isInOutage } from '../traffic/start-clients.ts'
 import type { ActiveFaults } from './active-faults.ts'
 import type { Backups } from './backups.ts'
 import { type Context, hasOtherClients, listCurrentObjectives } from './context.ts'
@@ -151,19 +151,19 @@ export class Procedures {
 
   /** A planned outage includes each manual step that it outlasts, so an election must end before. */
   async #letOutageEnd(): Promise<void> {
-    const { signal } = this.#context
-    // The clients need this time to see each edge of an outage.
-    await pause(CLIENT_TIMEOUT_MS, signal)
+    // The clients need this time to see the start of an outage.
+    await pause(CLIENT_TIMEOUT_MS, this.#context.signal)
     await this.#waitForPendingRecovery()
-    await pause(CLIENT_TIMEOUT_MS, signal)
   }
 
   /** An election may still be running, or the probe has not been called since the last command. */
   async #waitForPendingRecovery(): Promise<void> {
     const { cluster, clients, current, signal } = this.#context
-    const end = performance.now() + seconds(15) + cluster.electionSlackMs
-    const isDown = () => isInOutage(clients?.status.lanes ?? []) || current.probe?.isFailing
-    while (isDown() && performance.now() < end) await pause(50, signal)
+    const withinMs = seconds(15) + cluster.electionSlackMs
+    const end = performance.now() + withinMs
+    // A load balancer that still routes to the former leader serves only some requests.
+    await clients?.waitUntilServed(0, TOGETHER_MS, { withinMs, signal }).catch(ignoreTimeout)
+    while (current.probe?.isFailing && performance.now() < end) await pause(50, signal)
   }
 }
 

@@ -8,7 +8,7 @@ import { Clock } from '../../lib/time.ts'
 import { readRecord } from '../../verdict/record/read-record.ts'
 import { DRILL } from '../kind.ts'
 import { USUAL_CLIENTS } from '../record/plan.ts'
-import { isInOutage, startClients } from './start-clients.ts'
+import { startClients } from './start-clients.ts'
 
 /** Nothing listens on this port. */
 const closedPort = { host: '127.0.0.1', port: 1 }
@@ -43,17 +43,4 @@ test('clients without a server report and record the errors', async () => {
   const { history } = await readRecord(folder, DRILL)
   const writes = history.filter(({ lane }) => lane === 'write')
   expect(new Set(writes.map(({ outcome }) => outcome))).toEqual(new Set(['refused']))
-})
-
-test.each([
-  ['goes on while only writes fail', 'write', true],
-  ['goes on while only reads fail', 'read', true],
-  ['goes on while only new connections fail', 'fresh', true],
-  ['has ended although a node is still down', 'health', false],
-] as const)('an outage %s', (_, failing, expected) => {
-  const lanes = (['write', 'read', 'fresh', 'health'] as const).map((lane) => ({
-    lane,
-    state: lane === failing ? 'bad' : 'good',
-  }))
-  expect(isInOutage(lanes)).toBe(expected)
 })

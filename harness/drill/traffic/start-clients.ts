@@ -179,14 +179,6 @@ export class Clients {
   }
 }
 
-/**
- * Returns whether the outage that an RTO measures is still going on. Unlike `Clients.isServed`, this
- * includes new connections, which can recover later than reads and writes on open connections.
- */
-export function isInOutage(lanes: readonly Pick<LaneStatus, 'lane' | 'state'>[]): boolean {
-  return lanes.some(({ lane, state }) => SERVICE.includes(lane) && state !== 'good')
-}
-
 /** @throws {NotYet} with the lane's actual state */
 function assertGood(ms: number, status: LaneStatus, sinceMs = 0): void {
   const { lane, via, state, since, error, knownUntil } = status
