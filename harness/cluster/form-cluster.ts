@@ -1,4 +1,4 @@
-import { getErrorReason } from '../lib/error-message.ts'
+import { getErrorMessage, getErrorReason } from '../lib/error-message.ts'
 import { ExplainedError } from '../lib/explained-error.ts'
 import { quoteLastLines } from '../lib/quote-lines.ts'
 import { maskSecrets, type Secret } from '../lib/secret.ts'
@@ -165,18 +165,41 @@ export async function requestJoin(
   await cluster.vault(node).call('POST', 'sys/storage/raft/join', { body, signal })
 }
 
-/** Completes the join of a Shamir node by unsealing it. Retries, as early shares are ignored. */
-export async function unsealJoined(
+/**
+ * Unseals a Shamir node that vault-drill has joined. A leader accepts only one answer to its challenge,
+ * and forgets the challenge in an election. So a node whose answer is refused joins again.
+ */
+export async function completeJoin(
   cluster: Cluster,
   node: string,
   keys: readonly Secret[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
+  const joinIfRefused = async (error: unknown) => {
+    if (!getErrorMessage(error).includes('raft/bootstrap/answer')) return
+    await requestJoin(cluster, node, await cluster.waitForLeader(signal), signal)
+  }
+  await withLastLines(cluster, node, signal, () =>
+    unsealJoined(cluster, node, keys, signal, joinIfRefused),
+  )
+}
+
+/** Unseals a Shamir node until it is a standby. Retries, as early shares are ignored. */
+export async function unsealJoined(
+  cluster: Cluster,
+  node: string,
+  keys: readonly Secret[],
+  signal: AbortSignal | undefined,
+  beforeRetry?: (error: unknown) => Promise<void>,
+): Promise<void> {
   const isStandby = async () => {
     if ((await cluster.healths()).get(node) !== 'standby') throw new NotYet(`${node} is sealed`)
   }
   const attempt = async () => {
-    await unseal(cluster.vault(node), keys, signal)
+    await unseal(cluster.vault(node), keys, signal).catch(async (error) => {
+      await beforeRetry?.(error)
+      throw error
+    })
     // Allow time for the data: a retry during the transfer would unseal the node twice.
     await until(`${node} is a standby`, isStandby, { withinMs: 5000 + cluster.loadMs, signal })
   }

@@ -1,7 +1,7 @@
 import type { Cluster } from '../../cluster/cluster.ts'
 import {
+  completeJoin,
   requestJoin,
-  unsealJoined,
   waitForNodeHealth,
   waitUntilLeaderIsKnown,
 } from '../../cluster/form-cluster.ts'
@@ -42,7 +42,7 @@ async function checkJoin({ cluster, signal, check, recordRestart }: InternalDril
       const join = async () => requestJoin(cluster, node, await cluster.waitForLeader(), signal)
       await until(`${node} joins`, join, { withinMs: seconds(30), signal })
     }
-    if (options.seal === 'shamir') await unsealJoined(cluster, node, keys, signal)
+    if (options.seal === 'shamir') await completeJoin(cluster, node, keys, signal)
     await waitForNodeHealth(cluster, node, 'standby', signal)
     await waitUntilLeaderIsKnown(cluster, node, signal)
   })

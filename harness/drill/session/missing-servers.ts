@@ -1,5 +1,5 @@
 import type { Cluster } from '../../cluster/cluster.ts'
-import { requestJoin, unsealJoined, waitForNodeHealth } from '../../cluster/form-cluster.ts'
+import { completeJoin, requestJoin, waitForNodeHealth } from '../../cluster/form-cluster.ts'
 import { seconds } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
@@ -33,7 +33,7 @@ export async function addMissingServers(
       await requestJoin(cluster, node, await cluster.waitForLeader(signal), signal)
     }
     await until(`${node} joins`, join, { withinMs: seconds(60), signal })
-    if (data.options.seal === 'shamir') await unsealJoined(cluster, node, data.keys, signal)
+    if (data.options.seal === 'shamir') await completeJoin(cluster, node, data.keys, signal)
     await waitForNodeHealth(cluster, node, 'standby', signal)
   }
   await Promise.all(missing.map(add))

@@ -10,9 +10,9 @@ import {
 import { addReplicationRule, REPLICATION_HOOK } from '../../cluster/aws/replication.ts'
 import { type ClusterData, resolveSiteNames } from '../../cluster/cluster.ts'
 import {
+  completeJoin,
   initializeLeader,
   requestJoin,
-  unsealJoined,
   waitForNodeHealth,
   waitUntilClusterServes,
   waitUntilLeaderIsKnown,
@@ -224,7 +224,7 @@ async function joinLeader(
   }
   const findObstacle = () => explainStoppedServers(cluster, { all: [node] })
   await until(`${node} joins`, join, { withinMs: 30_000, everyMs: 20, signal, findObstacle })
-  if (isShamir) await unsealJoined(cluster, node, keys, signal)
+  if (isShamir) await completeJoin(cluster, node, keys, signal)
   if (isRestarted) await cluster.server(node).restart()
   await waitForNodeHealth(cluster, node, 'standby', signal)
   await waitUntilLeaderIsKnown(cluster, node, signal)

@@ -1,10 +1,10 @@
 import { findS3Port, listS3Hosts } from '../../../cluster/aws/aws.ts'
 import { resolveSiteNames } from '../../../cluster/cluster.ts'
 import {
+  completeJoin,
   initializeLeader,
   requestJoin,
   restartNode,
-  unsealJoined,
   waitForNodeHealth,
   waitUntilClusterServes,
   withLastLines,
@@ -165,7 +165,7 @@ async function formCluster(
   const root = cluster.vault(founder).withToken(initialized.rootToken)
   const join = async (node: string) => {
     await joinByHand(cluster, node, founder, signal)
-    if (options.seal === 'shamir') await unsealJoined(cluster, node, initialized.keys, signal)
+    if (options.seal === 'shamir') await completeJoin(cluster, node, initialized.keys, signal)
     await waitForNodeHealth(cluster, node, 'standby', signal)
   }
   const prepared = prepareVault(root, cluster.data, AUDIT, signal)
