@@ -5,7 +5,7 @@ runs:
   - command: run full-restore --quick
     result: failed
     prints: [vault-1 is sealed, 'the step "Prepare the cluster" not checked']
-    fails-with: [{ check: all-nodes-vote }]
+    fails-with: [{ check: "postcondition:all-nodes-vote" }]
   - name: whole
     title: the page also unseals and joins the nodes
     edits: [[vault-drill.yaml, restore.md, whole.md]]
